@@ -22,7 +22,7 @@ describe('an explicit option that conflicts with the default of another option',
   it.each(['attemptTimeoutMs', 'connectTimeoutMs'])(
     '`ServerPool` raises its default timeout to a larger %s',
     async (name) => {
-      const parts = { name: 'pool', checks: undefined, stickyKey: undefined, parseName };
+      const parts = { name: 'pool', checks: undefined, parseName };
       const pool = new ServerPool({ servers: [], [name]: 90_000 }, parts);
       expect(pool.timeoutMs).toBe(90_000);
       await pool.close();

@@ -11,6 +11,8 @@ export interface PickView {
   readonly excluded: ReadonlySet<string>;
   /** Whether the request has had an attempt before. A sticky session then moves only if this attempt succeeds. */
   readonly isRetry?: boolean;
+  /** The servers that earlier attempts of the request did not reach. */
+  readonly unreachable?: ReadonlySet<string>;
   /** Whether the request may get an ejected server if no other is left. @defaultValue true */
   readonly allowsLastResort?: boolean;
   /** The ejected server that `OutlierEjection` has chosen as the last resort. */

@@ -61,6 +61,11 @@ export class HttpAttempts {
     return this.#tracker.remainingMs;
   }
 
+  /** Whether a server is up, and this request has not failed to reach it. */
+  seemsUp(url: string): boolean {
+    return this.#pool.isUp(url) && !this.#tracker.unreachable.has(url);
+  }
+
   /**
    * Records an attempt that got no response, and returns the next server if a retry is safe. Prefers untried servers,
    * and never picks a server that timed out on this request.

@@ -10,7 +10,6 @@ import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/op
 import { causesOf, isResourceExhausted } from '../../base/core/reason.js';
 import { warn, type LogOptions } from '../../base/core/report.js';
 import { Deadlines, holdProcess, unlessAborted, withTimeout } from '../../base/waiting/index.js';
-import { cookieKey, headerKey, type HttpRequest } from '../balancer/keys/http-request.js';
 import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
 import type { HealthCheck } from '../health/health-checks.js';
 import { isRefusal, REFUSAL } from './response-times.js';
@@ -33,9 +32,10 @@ import {
   readRequest,
   type BalancedRequest,
 } from './request.js';
-import { checkSticky, parseOrigin, SERVERS_KEYS, type FixedServers, type ServersOptions } from './server-options.js';
+import { parseOrigin, SERVERS_KEYS, type FixedServers, type ServersOptions } from './server-options.js';
 import { pathChecks, ServerPool } from './server-pool.js';
 import type { ServerStatus, ServerLease } from './server.js';
+import { parseSticky, type StickyBy } from './sticky.js';
 
 /** A function that sends requests: the global `fetch`, or one with the same signature. */
 export type Fetch = (input: string | URL | Request, init?: RequestInit) => Promise<Response>;
@@ -43,23 +43,13 @@ export type Fetch = (input: string | URL | Request, init?: RequestInit) => Promi
 /** Looks up the global `fetch` on each call, because applications may replace it, for example in tests. */
 const platformFetch: Fetch = (input, init) => fetch(input, init);
 
-/** The header or cookie that identifies a session. Requests with the same value go to the same server. */
-export type StickyBy =
-  | {
-      /** The name of a header field. */
-      readonly header: string;
-    }
-  | {
-      /** The name of a cookie in the `Cookie` field of requests. */
-      readonly cookie: string;
-    };
-
 /** Options of {@link balancedFetch}. */
 export interface BalancedFetchOptions extends ServersOptions {
   /**
    * Sends requests with the same value of a header or cookie to the same server, as long as that server is up. Unless
    * you pass a `balancer`, a new session is placed by a hash of the value, so all processes with the same servers
-   * agree. Each process then remembers the server until the session has been idle for 30 minutes.
+   * agree. Each process then remembers the server until the session has been idle for 30 minutes. If the servers
+   * issue the values, set `learn`.
    *
    * @defaultValue none
    */
@@ -106,7 +96,7 @@ export class BalancedFetch implements AsyncDisposable {
     this.#pool = new ServerPool(options, {
       name: 'this balancedFetch',
       checks: pathChecks(options.checks, (path) => httpHealthCheck(fetch, path)),
-      stickyKey: sticky && stickyKey(sticky),
+      sticky: sticky && parseSticky(sticky, options),
     });
     const { clock } = this.#pool;
     this.#responses = new ResponseWatcher(clock);
@@ -149,14 +139,14 @@ export class BalancedFetch implements AsyncDisposable {
         const response = await this.#send(attempt, request, remainingMs);
         if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
         if (response.redirected || isRefusal(response.status)) attempt.refusal = REFUSAL;
-        if (response.status < 400) return this.#responses.watch(response, attempt);
+        if (response.status < 400) return this.#deliver(request, response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
         // Release the server now, because callers often leave error bodies unread.
         if (isFailure(response.status, errorField)) attempt.lease.done(FAILED);
         attempts ??= new HttpAttempts(pool, request, deadline, attempt.lease);
         const mayHaveRun = response.redirected && !attempt.isSimpleRedirect && !isRepeatable(request);
         lease = mayHaveRun ? undefined : attempts.afterAnswer(attempt.lease, response.status, errorField);
-        if (lease === undefined) return this.#responses.watch(withCombinedOutcome(response, attempts), attempt);
+        if (lease === undefined) return this.#deliver(request, withCombinedOutcome(response, attempts), attempt);
         discard(response);
         attempt.end();
       } catch (error) {
@@ -173,6 +163,15 @@ export class BalancedFetch implements AsyncDisposable {
     signal?.throwIfAborted();
     throw attempts!.error();
   };
+
+  /** Prepares the response that the caller gets. */
+  #deliver(request: BalancedRequest, response: Response, attempt: FetchAttempt): Response {
+    const { headers } = response;
+    const { lease } = attempt;
+    if (!headers.has('content-length')) lease.markAsStream();
+    this.#pool.learnSession?.(request, responderOf(response, lease), (name) => valuesOf(headers, name));
+    return this.#responses.watch(response, attempt);
+  }
 
   #tracksRedirect(request: BalancedRequest): boolean {
     return (this.#fetch === platformFetch || this.#fetch === globalThis.fetch) && mustTrackRedirect(request);
@@ -336,7 +335,7 @@ export class BalancedFetch implements AsyncDisposable {
  * reaching a server, including after status 502, 503 or 504. A stream in `init.body` is never sent twice. The body of a
  * `Request` is kept for retries: up to 64 MiB, or 1 MiB if it was created from a stream.
  *
- * A server counts as busy until you have read the response body. For a single request to one server, use plain `fetch`.
+ * A request is in flight until you have read the response body. For a single request to one server, use plain `fetch`.
  *
  * - A server that timed out does not get the retry. Errors from an RPC server are retried according to their code.
  * - Aborting a call does not count against the server, unless the reason is a `TimeoutError`. In Node.js, neither does
@@ -394,9 +393,15 @@ function isTlsError(error: unknown): boolean {
   return causesOf(error).some((cause) => /certificate|CERT|CRL|TLS|SSL/.test(describe(cause)));
 }
 
-function stickyKey(sticky: StickyBy): (request: HttpRequest) => string | undefined {
-  const { header, cookie } = checkOptionKeys('sticky', checkSticky(sticky), 'header cookie');
-  return header === undefined ? cookieKey(cookie!) : headerKey(header);
+/** The server that sent a response. After a redirect, it may be another server, or none of the pool's. */
+function responderOf({ redirected, url }: Response, lease: ServerLease): string {
+  return redirected && URL.canParse(url) ? new URL(url).origin : lease.server.url;
+}
+
+/** The values of a header. It splits `Set-Cookie` itself, since a custom `fetch` may lack `getSetCookie`. */
+function valuesOf(headers: Headers, name: string): string[] {
+  const value = headers.get(name) ?? '';
+  return name === 'set-cookie' ? value.split(/, (?=[^\s;,=]+=)/) : [value];
 }
 
 /** Creates a health check that passes if the server responds with a 2xx status. */

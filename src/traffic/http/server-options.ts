@@ -131,9 +131,9 @@ export interface ServersOptions extends LogOptions {
   /**
    * When to eject a server temporarily because it fails more than the others; `false` disables this.
    *
-   * @defaultValue `{ maxEjected: 0.5 }`: a server is ejected after 5 failures in a row, for 30 s the first time. At
-   * most half of the servers are ejected, since a wider failure usually has another cause. If servers differ in
-   * `priority`, all but one may be ejected, so that a standby can take over
+   * @defaultValue `{ maxEjected: 0.5 }`: a server is ejected after 5 failures in a row, for 30 s the first time. So is
+   * one whose success rate is far below the others'. Ejections stop once half of the servers are ejected, since a wider
+   * failure usually has another cause. If servers differ in `priority`, all but one may be ejected, so that a standby can take over
    */
   readonly ejection?: OutlierEjectionOptions | false;
   /**
@@ -141,8 +141,8 @@ export interface ServersOptions extends LogOptions {
    * `ConnectionLimits` in it, requests wait in its queue while all servers are full.
    *
    * @defaultValue servers get shares of the requests by weight, and of equal servers the least busy is picked. A
-   * server that is far slower than another, or far busier than a similar one, is skipped. Only the default follows the
-   * `priority` of endpoints
+   * server that is far slower than another, or far busier than a similar one, is skipped. WebSockets and responses of
+   * unknown length count only until the response starts. Only the default follows the `priority` of endpoints
    */
   readonly balancer?: Balancer<HttpRequest> | Balancer;
   /**
@@ -199,14 +199,3 @@ export interface ServersOptions extends LogOptions {
 /** The keys of {@link ServersOptions}. */
 export const SERVERS_KEYS = `servers allowEmpty checks ejection balancer maxAttempts budget retryBudget timeoutMs attemptTimeoutMs
   autoDrainMs onError log signal random clock`;
-
-/**
- * Validates the `sticky` option, which names a header or a cookie.
- *
- * @throws InvalidOptionError unless exactly one of them is set
- */
-export function checkSticky(sticky: unknown): { readonly header?: string; readonly cookie?: string } {
-  const option = Object(sticky) as { readonly header?: string; readonly cookie?: string };
-  if ((option.header === undefined) !== (option.cookie === undefined)) return option;
-  throw new InvalidOptionError('sticky', sticky, "{ header: 'x-user' } or { cookie: 'session' }");
-}

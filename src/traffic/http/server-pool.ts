@@ -50,6 +50,7 @@ import {
 } from './server-options.js';
 import { ServerSet, ServerLease, type PooledServer, type ServerStatus } from './server.js';
 import { ResponseTimes } from './response-times.js';
+import { sessionLearner, type LearnSession, type StickySettings } from './sticky.js';
 import { WeightedLeastBusy } from './weighted-least-busy.js';
 
 interface PoolOptions<Context> extends Omit<ServersOptions, 'balancer' | 'checks'> {
@@ -83,8 +84,8 @@ export interface ServerPoolConfig<Context> {
   readonly parseName?: ParseName;
   /** Creates the balancer of one priority level, unless the user passed a balancer. @defaultValue `httpStrategy` */
   readonly strategy?: (clock: Clock) => Balancer<Context>;
-  /** Returns the session key of a request; undefined without sticky sessions. */
-  readonly stickyKey: ((request: Context) => string | undefined) | undefined;
+  /** The settings of the session table, if there is one. */
+  readonly sticky?: StickySettings<Context> | undefined;
 }
 
 /**
@@ -106,6 +107,8 @@ export class ServerPool<Context = HttpRequest> {
    * layer.
    */
   readonly queue: ServerQueue | undefined;
+  /** Binds the session ids in a response to the server that sent it. Set only with `sticky.learn`. */
+  readonly learnSession: LearnSession<Context> | undefined;
   /** Starts the health checks that are due. Set on Cloudflare Workers, where no timer runs between requests. */
   readonly #startDueChecks: (() => void) | undefined;
   readonly #name: string;
@@ -128,6 +131,8 @@ export class ServerPool<Context = HttpRequest> {
   #names = new Map<string, string[]>();
   #priorities = new Map<string, number>();
   #closed: Promise<void> | undefined;
+  /** The default strategy's count of the latest pick, on its way to `wrapLease`. The layers between cannot carry it. */
+  #latestLoad: Lease | undefined;
   /**
    * Requests wait for this promise, which resolves when service discovery yields its first server list or times out. It
    * is `undefined` afterwards, and for a fixed list.
@@ -136,8 +141,8 @@ export class ServerPool<Context = HttpRequest> {
 
   /** @throws InvalidOptionError */
   constructor(options: PoolOptions<Context>, config: ServerPoolConfig<Context>) {
-    const { name, checks, stickyKey, parseName = parseOrigin } = config;
-    const { strategy = () => httpStrategy(stickyKey, this.clock) } = config;
+    const { name, checks, sticky, parseName = parseOrigin } = config;
+    const { strategy = () => httpStrategy(sticky, this.clock, (load) => (this.#latestLoad = load)) } = config;
     const { servers, ejection = {}, signal, random = systemRandom } = options;
     const clock = (this.clock = checkClock(options.clock));
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
@@ -167,7 +172,11 @@ export class ServerPool<Context = HttpRequest> {
       if (isWorkerd) this.#startDueChecks = this.#checks.checkOnDemand();
       balancer = this.#gate = new HealthGate(balancer, { source: this.#checks });
     }
-    if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
+    if (sticky !== undefined) {
+      const table = (balancer = new SessionTable(balancer, { ...sticky.table, now }));
+      table.movesOnlyIfDown = true;
+      this.learnSession = sessionLearner(table, sticky);
+    }
     this.balancer = balancer;
     this.queue = queues.get(balancer);
     this.#servers = new ServerSet(balancer, this.#checks, clock, autoDrainMs);
@@ -280,7 +289,15 @@ export class ServerPool<Context = HttpRequest> {
 
   /** Wraps a balancer's lease, so that the attempt is counted on its server. */
   wrapLease(lease: Lease): ServerLease {
-    return new ServerLease(this.#servers.get(lease.node)!, lease);
+    const load = this.#latestLoad;
+    this.#latestLoad = undefined;
+    return new ServerLease(this.#servers.get(lease.node)!, lease, load, this.#ejection?.recordLatest);
+  }
+
+  /** Whether a server is listed, and neither down, ejected nor draining. */
+  isUp(url: string): boolean {
+    const server = this.#servers.get(url);
+    return server !== undefined && this.#stateOf(server) === 'up';
   }
 
   /** Replaces the list of servers. @throws InvalidOptionError, ClosedError */
@@ -353,10 +370,14 @@ export class ServerPool<Context = HttpRequest> {
  * all processes pick the same server for a new session. It uses rendezvous hashing, which accepts any weights, unlike a
  * hash ring.
  */
-function httpStrategy<Context>(key: ServerPoolConfig<Context>['stickyKey'], clock: Clock): Balancer<Context> {
-  const fallback: Balancer<Context> = new WeightedLeastBusy([], new ResponseTimes(clock));
-  if (key === undefined) return fallback;
-  return new ConsistentHashing([], { key, fallback, hash: (nodes) => new RendezvousHash(nodes) });
+function httpStrategy<Context>(
+  sticky: StickySettings<Context> | undefined,
+  clock: Clock,
+  onCounted: (load: Lease) => void,
+): Balancer<Context> {
+  const fallback: Balancer<Context> = new WeightedLeastBusy([], new ResponseTimes(clock), onCounted);
+  if (sticky === undefined) return fallback;
+  return new ConsistentHashing([], { key: sticky.table.key, fallback, hash: (nodes) => new RendezvousHash(nodes) });
 }
 
 /** Reads the option `checks` of HTTP servers. @throws InvalidOptionError */

@@ -100,12 +100,34 @@ export class ServerLease implements OpenListItem {
   /** Called once, when the lease ends. */
   onDone: (() => void) | undefined;
   #lease: Lease | undefined;
+  readonly #load: Lease | undefined;
+  readonly #recordResult: ((failed: boolean) => void) | undefined;
 
-  constructor(server: PooledServer, lease: Lease) {
+  /**
+   * @param load - the default strategy's count of this attempt
+   * @param recordResult - reports this attempt to outlier detection
+   */
+  constructor(server: PooledServer, lease: Lease, load?: Lease, recordResult?: (failed: boolean) => void) {
     this.server = server;
     this.#lease = lease;
+    this.#load = load;
+    this.#recordResult = recordResult;
     server.leases.add(this);
     server.requests++;
+  }
+
+  /**
+   * Stops the default HTTP strategy from counting a response that may never end. Otherwise a restarted server, which has
+   * no such responses, would get every request.
+   */
+  markAsStream(): void {
+    this.#load?.done();
+  }
+
+  /** Like `markAsStream`, and counts as a success at once, since the way a tunnel ends is never the server's failure. */
+  markAsTunnel(): void {
+    this.markAsStream();
+    this.#recordResult?.(false);
   }
 
   /** Releases the server and reports the result to the balancer. Idempotent. */

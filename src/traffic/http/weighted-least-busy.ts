@@ -26,11 +26,22 @@ export class WeightedLeastBusy extends NginxLeastConnections {
   /** The servers whose last request failed. */
   #failingServers = new Set<Member>();
   readonly #times: ResponseTimes | undefined;
+  readonly #onCounted: ((load: Lease) => void) | undefined;
 
-  /** @param times - detects hung and slow servers, for which a substitute of any weight is allowed */
-  constructor(nodes: NodesLike = [], times?: ResponseTimes) {
+  /**
+   * @param times - detects hung and slow servers, for which a substitute of any weight is allowed
+   * @param onCounted - gets a lease for each pick, whose `done` stops counting the request as load before it ends
+   */
+  constructor(nodes: NodesLike = [], times?: ResponseTimes, onCounted?: (load: Lease) => void) {
     super(nodes);
     this.#times = times;
+    this.#onCounted = onCounted;
+  }
+
+  override pickNode(node: string): Lease | undefined {
+    const load = super.pickNode(node);
+    if (load !== undefined) this.#onCounted?.(load);
+    return load;
   }
 
   override pick(): Lease {
@@ -39,7 +50,9 @@ export class WeightedLeastBusy extends NginxLeastConnections {
       this.#hasEqualWeights && !this.#mayFavorFailing(active)
         ? this.leastBusyOf(this.pickView === undefined ? active : candidatesOf(this, active))
         : this.#choose(candidatesOf(this, active));
-    const lease = observeLease(member.lease(), (result) => {
+    const load = member.lease();
+    this.#onCounted?.(load);
+    const lease = observeLease(load, (result) => {
       if (result?.failed === true) this.#failingServers.add(member);
       else if (result?.aborted !== true) this.#failingServers.delete(member);
     });

@@ -44,7 +44,7 @@ export default {
   http: {
     async '`autoDrainMs` does not abort the old requests of a server that is re-added in time'() {
       const clock = new VirtualClock();
-      const config = { name: 'the pool', checks: undefined, stickyKey: undefined };
+      const config = { name: 'the pool', checks: undefined };
       const pool = new ServerPool({ servers: ['a', 'b'], clock, autoDrainMs: 300 }, config);
       const leases = ['a', 'b'].map((name) =>
         Object.assign(pool.wrapLease(pool.balancer.pickNode(`http://${name}`)!), { abort: vi.fn() }),

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type IncomingHttpHeaders, type IncomingMessage, type RequestListener } from 'node:http';
 import { describe, expect, it } from 'vitest';
 import type { HeaderChanges } from 'quorate/http/node';
+import { catchWarnings } from '../../support/warnings.js';
 import { bodyFramingOf, requestHead } from '../../../src/traffic/http/node/request.js';
 import { SmallServer } from '../health/node/small-server.js';
 import { answerTo, useMiddleware, ProxyFixture, serveRaw, utf8 } from './proxy-fixture.js';
@@ -248,4 +249,12 @@ describe('request validation behind a lenient parser', () => {
       /^GET \/\?q .*host other.*te trailers/s,
     );
   });
+});
+
+it('the proxy warns that it drops a forwarding header only if middleware has set it', async () => {
+  const warnings = catchWarnings();
+  const bench = await ProxyFixture.inFrontOf(({ headers }, response) => response.end(headers['x-forwarded-prefix']));
+  useMiddleware(bench, ({ headers }) => (headers['x-forwarded-prefix'] = '/api'));
+  expect((await bench.ask({ headers: { 'X-Real-IP': '10.0.0.1' } })).body).toBe('');
+  expect(warnings).toMatchObject([{ message: expect.stringMatching(/x-forwarded-prefix.*requestHeaders/) }]);
 });

@@ -13,7 +13,6 @@ function setUp(servers = ['a.test', 'b.test', 'c.test']) {
   const pool = new ServerPool(options, {
     name: 'the pool',
     checks: undefined,
-    stickyKey: undefined,
   });
   return { pool, turn: pool.pick(GET) };
 }
@@ -71,7 +70,7 @@ it('a GET is retried on another server only for the statuses 502 to 504', () => 
 
 function poolWith(options: Partial<ServersOptions> = {}) {
   const clock = new VirtualClock();
-  const config = { name: 'the pool', checks: undefined, stickyKey: undefined };
+  const config = { name: 'the pool', checks: undefined };
   const pool = new ServerPool({ servers: ['a'], clock, random: () => 0, ...options }, config);
   const begin = (name = 'a') =>
     Object.assign(pool.wrapLease(pool.balancer.pickNode(`http://${name}`)!), { abort: vi.fn() });
@@ -182,7 +181,7 @@ it('`autoDrainMs` spares the requests of a server that becomes healthy again in 
   };
   const pool = new ServerPool(
     { servers: ['a', 'b'], clock, autoDrainMs: 2000, log() {} },
-    { name: 'the pool', checks, stickyKey: undefined },
+    { name: 'the pool', checks },
   );
   const leases = [pool.pick(GET), pool.pick(GET)];
   await clock.run(4000);
@@ -215,7 +214,7 @@ it('the default timeout of a pool rises to the queue timeout of its balancer', (
 });
 
 describe('a pool with priority levels', () => {
-  const config = { name: 'the pool', checks: undefined, stickyKey: undefined };
+  const config = { name: 'the pool', checks: undefined };
 
   it.each([
     ['does not use a drained server in panic mode', 'a', 'bcd', 'bcd'],
@@ -246,7 +245,7 @@ it.each([
   (row) => {
     const clock = new VirtualClock();
     const servers = [{ url: 'heavy.test', weight: 3 }, 'light.test'];
-    const pool = new ServerPool({ servers, clock }, { name: 'the pool', checks: undefined, stickyKey: undefined });
+    const pool = new ServerPool({ servers, clock }, { name: 'the pool', checks: undefined });
     const sendToHeavy = () =>
       Array.from({ length: 20 }).flatMap(() => {
         const lease = pool.pick(GET);

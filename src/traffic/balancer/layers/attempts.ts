@@ -418,7 +418,8 @@ export class AttemptTracker<Context> {
 
   /** Picks the server for a retry or hedge, and records the attempt. */
   #pick(view: PickView): Lease {
-    const lease = withView(this.balancer, { ...view, isRetry: true }, () => this.balancer.pick(this.#context));
+    const retryView = { ...view, isRetry: true, unreachable: this.unreachable };
+    const lease = withView(this.balancer, retryView, () => this.balancer.pick(this.#context));
     this.recordAttempt(lease.node);
     return lease;
   }

@@ -62,6 +62,8 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   override readonly judgesHealth = true;
   /** @internal */
   readonly outlierDetector: OutlierDetector;
+  /** Records the result of the latest pick before its lease ends. Only the first result counts. @internal */
+  recordLatest: ((failed: boolean) => void) | undefined;
   /** The ejected servers, in the order in which they become the last resort. */
   readonly #ejected = new Map<string, Probation>();
   readonly #offersLastResort: boolean;
@@ -188,7 +190,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
 
   protected override given(lease: Lease): Lease {
     const { node } = lease;
-    const recordResult = this.outlierDetector.begin(node);
+    const recordResult = (this.recordLatest = this.outlierDetector.begin(node));
     const probation = this.#ejected.get(node);
     return observeLease(lease, (result) => {
       if (result === OUTRUN_WHILE_HUNG) recordResult(true);

@@ -38,7 +38,12 @@ export class Exchange extends ProxiedRequest {
   constructor(request: IncomingMessage, response: ServerResponse, host: ProxyHost) {
     super(request, host);
     this.#response = response;
-    onResponseClosed(response, () => this.abandon(ABORTED));
+    onResponseClosed(response, () => this.#onResponseClosed());
+  }
+
+  #onResponseClosed(): void {
+    this.isOrphaned = this.host.ignoreClientAbort && this.call?.outgoing.writableEnded === true && !this.isAnswered;
+    if (!this.isOrphaned) this.abandon(ABORTED);
   }
 
   protected get isAnswered(): boolean {
@@ -111,7 +116,9 @@ export class Exchange extends ProxiedRequest {
 
   onAnswer(head: ResponseHead, upstreamResponse: IncomingMessage): void {
     const response = this.#response;
+    if (this.isOrphaned) return this.abandon(ABORTED);
     if (this.retryIfNeeded(head)) return;
+    if (head.length === undefined) this.lease!.markAsStream();
     if (this.host.isClosing) response.shouldKeepAlive = false;
     try {
       writeHead(response, head, this.changeFields(head, upstreamResponse));

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
@@ -109,6 +110,7 @@ export class GracefulServer implements AsyncDisposable {
     this.#timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, max: Infinity, integer: false });
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, 'the HTTP server closed with open requests');
+    setMaxListeners(Infinity, this.#stopped.signal); // each open stream adds a listener
     this.#watch();
     if (options.stopOnSignals === true) {
       const close = (): Promise<void> => this.close();

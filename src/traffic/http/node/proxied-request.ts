@@ -12,7 +12,7 @@ import type { ServerLease } from '../server.js';
 import { withSetCookies, type ResponseHead } from './response-head.js';
 import { UpstreamCall, type CallListener } from './upstream-call.js';
 import { failureOf, type ProxyFailure } from './error-page.js';
-import { filterFields, type ParsedHeaderChanges, type HeaderFields } from './fields.js';
+import { byName, filterFields, type ParsedHeaderChanges, type HeaderFields } from './fields.js';
 import type { OpenListItem } from './open-list.js';
 import type { ProxyHost } from './proxy-host.js';
 import { requestHead, type BodyFraming } from './request.js';
@@ -35,6 +35,8 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   /** Whether part of the body has been consumed, which rules out a retry. */
   protected hasConsumedBody = false;
   protected isEnded = false;
+  /** Whether the client has left, and the request only keeps its place on the server; see `ignoreClientAbort`. */
+  protected isOrphaned = false;
   /** The result to report to the balancer once the response is complete. */
   protected result = ANSWERED;
   protected lease: ServerLease | undefined;
@@ -147,6 +149,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
         cookie: this.#session?.forward,
         changes: this.#headerChanges,
         hopFields: this.hopFields,
+        warnOnce: this.host.warnOnce,
       });
       this.call = new UpstreamCall(agents.of(lease.server), head, this);
     } catch (error) {
@@ -174,6 +177,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
 
   onFailure(error: Error): void {
     const [call, lease] = [this.call!, this.lease!];
+    if (this.isOrphaned) return this.abandon(FAILED);
     if (this.isAnswered) return this.fail(FAILED, error);
     if (call.wasStale && this.canRepeat) return this.send(lease);
     lease.done(isResourceExhausted(error) || call.isTooLarge ? ABORTED : FAILED);
@@ -204,7 +208,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   }
 
   /**
-   * Applies `responseHeaders` and the session cookie to a response, and returns the option's changes.
+   * Applies `responseHeaders` to a response, sets or learns its session, and returns the option's changes.
    *
    * @throws if the option fails or is invalid
    */
@@ -214,8 +218,15 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
       head.fields = [...filterFields(head.fields, (name) => !changes.removed.has(name)), ...changes.added];
     const session = this.#session;
     if (session !== undefined)
-      head.fields = withSetCookies(head.fields, (cookies) => session.respond(cookies, this.lease!.server.url));
+      head.fields = withSetCookies(head.fields, (cookies) => session.respond(cookies, this.#sessionServer(session)));
+    this.host.pool.learnSession?.(this, this.lease!.server.url, (name) => byName(head.fields).get(name) ?? []);
     return changes;
+  }
+
+  /** The server for the session cookie: the server that responded, unless it only took a retry for one that is up. */
+  #sessionServer({ node: first }: CookiePick): string {
+    const { url } = this.lease!.server;
+    return url !== first && this.attempts.seemsUp(first) && this.host.sessions!.nodeOf(this) === first ? first : url;
   }
 
   /** Restarts the timeout for the response headers. */

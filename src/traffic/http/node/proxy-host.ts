@@ -18,15 +18,16 @@ import { createWarnOnce, resolveOnError, reporter, type WarnOnce } from '../../.
 import { canonicalIp } from '../../../base/id/ip.js';
 import { Deadlines, deferred, onAbort, waitAtMost } from '../../../base/waiting/index.js';
 import { trustedProxies } from '../../balancer/keys/client-address.js';
-import { headerKey, type HttpRequest } from '../../balancer/keys/http-request.js';
+import type { HttpRequest } from '../../balancer/keys/http-request.js';
 import { ABORTED } from '../../balancer/layers/attempts.js';
 import type { Balancer } from '../../balancer/balancer.js';
 import { CookieSessions } from '../../balancer/layers/sessions/cookie-sessions.js';
 import { hmacSigner } from '../../balancer/node.js';
 import type { HealthCheck } from '../../health/health-checks.js';
 import { httpCheck } from '../../health/node/http-check.js';
-import { checkSticky, SERVERS_KEYS, type FixedServers } from '../server-options.js';
+import { SERVERS_KEYS, type FixedServers } from '../server-options.js';
 import { pathChecks, ServerPool } from '../server-pool.js';
+import { checkSticky, parseSticky } from '../sticky.js';
 import { addressOf, Agents, type AgentSettings } from './agents.js';
 import { checkPage, errorPage, type ErrorPage, type ProxyFailure } from './error-page.js';
 import { Exchange } from './exchange.js';
@@ -40,7 +41,7 @@ import { Upgrade } from './upgrade.js';
 
 const NAME = 'this reverse proxy';
 const OPTION_KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage
-  requestHeaders responseHeaders connectTimeoutMs idleTimeoutMs maxHeaderBytes` as const;
+  requestHeaders responseHeaders connectTimeoutMs idleTimeoutMs maxHeaderBytes ignoreClientAbort` as const;
 const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable waitWhenFull';
 const UNUSED_TLS =
   'the option tls of reverseProxy has no effect, so requests are sent unencrypted; give the servers as https:// URLs';
@@ -60,6 +61,8 @@ export class ProxyHost {
   readonly report: (error: unknown, request: IncomingMessage) => void;
   readonly preserveHost: boolean;
   readonly forwarded: boolean;
+  readonly ignoreClientAbort: boolean;
+  readonly warnOnce: WarnOnce;
   readonly requestHeaders: ((request: IncomingMessage) => ParsedHeaderChanges) | undefined;
   readonly responseHeaders: ((answer: IncomingMessage, request: IncomingMessage) => ParsedHeaderChanges) | undefined;
   isClosing = false;
@@ -72,7 +75,6 @@ export class ProxyHost {
    * cannot flood the log.
    */
   readonly #hasOnError: boolean;
-  readonly #warnOnce: WarnOnce;
   readonly #unwatch: Cancel | undefined;
   /** The requests in flight. A request moves to `#upgrades` when the server accepts its protocol upgrade. */
   readonly #exchanges = new OpenList<ProxiedRequest>();
@@ -89,21 +91,24 @@ export class ProxyHost {
     this.silenceTimeoutMs = checkNumber('silenceTimeoutMs', silenceTimeoutMs, { min: 1 });
     this.preserveHost = checkBoolean('preserveHost', options.preserveHost ?? true);
     this.forwarded = checkBoolean('forwarded', options.forwarded ?? false);
+    this.ignoreClientAbort = checkBoolean('ignoreClientAbort', options.ignoreClientAbort ?? false);
     this.requestHeaders = parseHeaderOption('requestHeaders', options.requestHeaders);
     this.responseHeaders = parseHeaderOption('responseHeaders', options.responseHeaders);
     this.#isTrustedProxy = trustedProxies(trusted);
     this.#renderErrorPage = checkFunction('errorPage', page);
     this.report = reporter(options, 'the reverse proxy could not answer a request');
     this.#hasOnError = Boolean(resolveOnError(options));
+    const setsCookie = isOwnCookie(sticky);
     this.pool = new ServerPool(poolOptions, {
       name: NAME,
       checks: pathChecks(options.checks, (path) => createHealthCheck(path, tls)),
-      stickyKey: stickyHeader(sticky),
+      sticky: sticky === undefined || setsCookie ? undefined : parseSticky(sticky, options),
     });
     const { clock } = this.pool;
     try {
       this.agents = new Agents(agentSettings(options, this.pool));
-      if (sticky !== undefined && 'cookie' in sticky) {
+      if (setsCookie) {
+        checkOptionKeys('sticky', sticky, `cookie learn secret ${COOKIE_KEYS}`, options);
         this.sessions = createSessions(this.pool, sticky);
         // The cast is safe: a retry uses only `pick` and the inner balancers.
         if (sticky.whenUnavailable === 'refuse') this.retryBalancer = this.sessions as unknown as Balancer<HttpRequest>;
@@ -118,7 +123,7 @@ export class ProxyHost {
       isOpen: ({ deadline: due }, deadline) => due === deadline,
       expire: (proxied) => proxied.expire(),
     });
-    this.#warnOnce = createWarnOnce(options);
+    this.warnOnce = createWarnOnce(options);
     this.#warnOfUnusedTls();
     void this.pool.firstList?.then(() => this.#warnOfUnusedTls());
     this.#unwatch = signal && onAbort(signal, () => void this.close());
@@ -133,7 +138,7 @@ export class ProxyHost {
   #warnOfUnusedTls(): void {
     const servers = this.agents.settings.tls === undefined ? [] : this.pool.status();
     if (servers.length > 0 && !servers.some(({ url }) => url.startsWith('https:')))
-      this.#warnOnce(UNUSED_TLS, 'invalid-option', () => UNUSED_TLS);
+      this.warnOnce(UNUSED_TLS, 'invalid-option', () => UNUSED_TLS);
   }
 
   handleRequest(request: IncomingMessage, response: ServerResponse): void {
@@ -257,11 +262,9 @@ function createHealthCheck(path: string, tls: ConnectionOptions | undefined): He
   return (url, options) => (url.startsWith('https:') ? secure : plain)(url, options);
 }
 
-function stickyHeader(
-  sticky: ReverseProxyOptions['sticky'],
-): ((request: HttpRequest) => string | undefined) | undefined {
-  if (sticky === undefined) return undefined;
-  const { header } = checkSticky(sticky);
-  checkOptionKeys('sticky', sticky, `header cookie secret ${COOKIE_KEYS}`);
-  return header === undefined ? undefined : headerKey(header);
+/** Whether the proxy sets a cookie of its own, rather than keeping the sessions in a table. @throws InvalidOptionError */
+function isOwnCookie(sticky: ReverseProxyOptions['sticky']): sticky is StickyCookie {
+  if (sticky === undefined) return false;
+  const { cookie, learn } = checkSticky(sticky);
+  return cookie !== undefined && !learn;
 }

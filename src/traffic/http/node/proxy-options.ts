@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { ConnectionOptions } from 'node:tls';
 import type { CookieSessionsOptions } from '../../balancer/layers/sessions/cookie-sessions-options.js';
 import type { ServersOptions } from '../server-options.js';
+import type { StickyBy } from '../sticky.js';
 import type { ErrorPage, ProxyFailure } from './error-page.js';
 import type { HeaderChanges } from './fields.js';
 
@@ -19,17 +20,31 @@ export interface StickyCookie extends Pick<
    * @defaultValue a random secret, so sessions are lost when the proxy restarts, and are not shared between proxies
    */
   readonly secret?: string | Uint8Array;
+  /** With `true`, the servers set the cookie, and the options of {@link StickyBy} apply instead. @defaultValue false */
+  readonly learn?: false;
 }
 
 /** Options of {@link reverseProxy}. */
 export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
   /**
    * Keeps each client on one server while that server is up, using a cookie that the proxy sets or a header that
-   * clients send. A header works as in `balancedFetch`.
+   * clients send. A header works as in `balancedFetch`. With `learn`, the servers issue the header or cookie, and the
+   * proxy sets none.
+   *
+   * A request that fails may be retried on another server. Its session moves there only if its own server is down,
+   * ejected or could not be reached.
    *
    * @defaultValue none
    */
-  readonly sticky?: StickyCookie | { readonly header: string };
+  readonly sticky?: StickyCookie | (StickyBy & ({ readonly header: string } | { readonly learn: true }));
+  /**
+   * Whether a request stays open on its server after the client has left, until the response starts or times out. It
+   * then keeps its place under `ConnectionLimits`. Set it if your servers finish their work anyway. nginx calls this
+   * `proxy_ignore_client_abort`. An incomplete upload is always aborted.
+   *
+   * @defaultValue false: the proxy closes the connection, so that the server can stop
+   */
+  readonly ignoreClientAbort?: boolean;
   /**
    * Addresses of the proxies in front of this one, such as `['10.0.0.0/8']`. Their `X-Forwarded-*` and `Forwarded`
    * headers are passed on. From other senders these headers are dropped, since any client can forge them.

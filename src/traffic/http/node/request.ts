@@ -5,6 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Http2ServerRequest } from 'node:http2';
 import { MalformedError } from '../../../base/core/errors.js';
+import type { WarnOnce } from '../../../base/core/report.js';
 import {
   addField,
   filterFields,
@@ -38,6 +39,7 @@ export interface RequestHeadOptions {
   readonly changes: ParsedHeaderChanges | undefined;
   /** The hop-by-hop headers that the proxy adds, such as `Upgrade`. */
   readonly hopFields: HeaderFields;
+  readonly warnOnce?: WarnOnce;
 }
 
 /** The method, path and headers of a forwarded request. */
@@ -140,7 +142,11 @@ export function requestHead(request: IncomingMessage, body: BodyFraming, options
   addRequestField(fields, request, 'host', options.preserveHost ? host : options.host);
   for (const name in headers) {
     const key = name.toLowerCase(); // the application may have added names in any case
-    if (isDropped(key, client) || hopByHop?.has(key) === true) continue;
+    if (isDropped(key, client)) {
+      if (DROPPED_HEADERS.get(key) === false) warnIfSetByApplication(request, key, options);
+      continue;
+    }
+    if (hopByHop?.has(key) === true) continue;
     if (key.includes('_') && isDropped(key.replaceAll('_', '-'), client)) continue; // some servers treat _ as -
     if (key === 'max-forwards' && maxForwards !== undefined) fields.push(name, String(maxForwards - 1));
     else if (key !== 'cookie' || cookie === undefined) addRequestField(fields, request, name, headers[name]);
@@ -172,6 +178,13 @@ function addRequestField(fields: string[], { rawHeaders }: IncomingMessage, name
     if (!rawHeaders.some((sent) => NOT_SENDABLE.test(sent))) throw error;
     throw new MalformedError('the request has a control character in a header');
   }
+}
+
+/** Warns that a forwarding header is dropped, unless the client sent it. */
+function warnIfSetByApplication({ rawHeaders }: IncomingMessage, key: string, { warnOnce }: RequestHeadOptions): void {
+  if (rawHeaders.some((sent) => sent.length === key.length && sent.toLowerCase() === key)) return;
+  const message = `the reverse proxy drops ${key} from request.headers, since clients can forge it; set it with the option requestHeaders`;
+  warnOnce?.(message, 'invalid-option', () => message);
 }
 
 function isDropped(name: string, { isTrusted }: ProxyClient): boolean {

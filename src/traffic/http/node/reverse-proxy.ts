@@ -11,7 +11,8 @@ import type { ReverseProxyOptions } from './proxy-options.js';
 export interface ReverseProxy extends AsyncDisposable {
   /**
    * Handles a request. Also register this listener for the HTTP server's `checkContinue` event to let servers refuse a
-   * body before the client sends it.
+   * body before the client sends it. If the proxy is behind middleware, register the app instead, or such requests skip
+   * the middleware, including its authentication.
    */
   (request: IncomingMessage | Http2ServerRequest, response: ServerResponse | Http2ServerResponse): void;
   /** A listener that forwards WebSockets and other protocol upgrades: `server.on('upgrade', proxy.upgrade)`. */
@@ -62,7 +63,7 @@ export interface RunningReverseProxy extends ReverseProxy {
  *   close. The proxy disconnects clients that send or read too slowly, without blaming the server.
  * - **Uploads**: with the `checkContinue` listener, a server can refuse a request with `Expect: 100-continue` before
  *   the client sends the body. If the server does not respond within 1 s, the proxy asks for the body. Without the
- *   listener, Node.js asks for it at once.
+ *   listener, Node.js asks for it at once. Give `checkContinue` the same listener as `request`: with Express, the app.
  * - **Forwarding headers**: servers get `X-Forwarded-For`, `-Host` and `-Proto`. `forwarded: true` adds `Forwarded`.
  *   The proxy drops incoming values of these headers, except from `trustedProxies`. It adds itself to `Via`, and
  *   decrements `Max-Forwards` of OPTIONS and TRACE. At 0 it answers them itself, with 200 and 501.
@@ -87,8 +88,9 @@ export interface RunningReverseProxy extends ReverseProxy {
  * proxy refuses what cannot be sent, such as `Kovač`, a line break or `undefined`. The client then gets 503 for a
  * request header and 502 for a response header, and `onError` names the header.
  *
- * Changes to `request.headers` are passed on too, and checked in the same way. Prefer `requestHeaders` for headers that
- * servers must trust: a client can make the proxy drop any other header by naming it in `Connection`.
+ * Changes to `request.headers` are passed on too, and checked in the same way. Forwarding headers, such as
+ * `X-Forwarded-Prefix` and `X-Real-IP`, are the exception: set them with `requestHeaders`. Prefer that option for all
+ * headers that servers must trust: a client can make the proxy drop any other header by naming it in `Connection`.
  *
  * nginx does not compress its response to a request with `Via`. Set `gzip_proxied any` there, or `requestHeaders: {
  * via: null }` here.

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { Writable, type Duplex } from 'node:stream';
 import { MalformedError } from '../../../base/core/errors.js';
 import { ABORTED } from '../../balancer/layers/attempts.js';
+import { KEEP_ALIVE_MS } from '../../tcp/node/sockets.js';
 import { formatHead, type ResponseHead } from './response-head.js';
 import { isBodylessGet } from './declined-upgrade.js';
 import { Exchange } from './exchange.js';
@@ -31,7 +32,7 @@ function createResponse(request: IncomingMessage, socket: Duplex): ServerRespons
 }
 
 /**
- * An exchange that offers an upgrade. If the server accepts, bytes are piped both ways, and the server counts as busy
+ * An exchange that offers an upgrade. If the server accepts, bytes are piped both ways, and the request stays in flight
  * until one side disconnects. `Exchange` handles every other response.
  */
 export class Upgrade extends Exchange {
@@ -100,6 +101,9 @@ export class Upgrade extends Exchange {
     this.deadline = Infinity;
     this.#isTunnel = true;
     this.host.trackAsTunnel(this);
+    this.lease!.markAsTunnel();
+    // An idle tunnel has no timeout, so only TCP keep-alive finds a peer that has vanished.
+    for (const socket of [this.#socket as Partial<Socket>, server]) socket.setKeepAlive?.(true, KEEP_ALIVE_MS);
     const fields = [...head.fields, 'Connection', 'Upgrade', 'Upgrade', response.headers.upgrade ?? ''];
     const client = this.#socket.off('data', this.#bufferEarlyData).off('end', this.#destroyClient);
     client.write(formatHead(head.status, head.message || STATUS_CODES[101]!, fields), 'latin1');

@@ -137,7 +137,7 @@ export function createPool(options: TcpProxyOptions): ServerPool<Socket> {
   const strategy = options.sticky ? byClientAddress : (clock: Clock) => new DefaultTcpBalancer(clock);
   return new ServerPool<Socket>(
     { ...pickOptions(options, POOL_KEYS), balancer: resolveBalancer(options) },
-    { name: PROXY_NAME, checks: createChecks(options), stickyKey: undefined, parseName, strategy },
+    { name: PROXY_NAME, checks: createChecks(options), parseName, strategy },
   );
 }
 

@@ -6,7 +6,7 @@ import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
  * The idle time before TCP keep-alive probes start. It is shorter than the few minutes after which firewalls and NATs
  * drop an idle connection.
  */
-const KEEP_ALIVE_MS = 60_000;
+export const KEEP_ALIVE_MS = 60_000;
 
 /** Enables half-open connections, `TCP_NODELAY` and keep-alive on a client or server socket. */
 export function prepare(socket: Socket): void {

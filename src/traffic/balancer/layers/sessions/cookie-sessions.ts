@@ -192,6 +192,11 @@ export class CookieSessions<Context = void> {
     };
   }
 
+  /** The server that a request's cookie names, if the cookie is valid. @internal */
+  nodeOf(request: Pick<HttpRequest, 'headers'>): string | undefined {
+    return this.#parseRequest(request).session?.node;
+  }
+
   /** Returns the counters. Each attempt of a retried request counts. */
   status(): CookieSessionsStatus {
     return { ...this.#counters };

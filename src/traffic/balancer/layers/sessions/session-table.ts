@@ -6,6 +6,7 @@ import { systemNow } from '../../../../base/core/system.js';
 import { hashKey32 } from '../../../../base/hashing/key.js';
 import { observeLease, type Balancer, type Lease, type RequestResult } from '../../balancer.js';
 import { checkFunction } from '../../checks.js';
+import { isUp } from '../../reasons.js';
 import { Layer, forbidInside } from '../layer.js';
 import {
   checkWhenUnavailable,
@@ -89,6 +90,8 @@ interface StickySession {
   moveToken: object | undefined;
   /** The number of open requests; counted only with `keepWhileOpen`. */
   open: number;
+  /** Whether the request that started the session is still its only one. */
+  isNew: boolean;
 }
 
 /** A longer session key is stored as its hash. Keys come from clients, so this bounds the memory per session. */
@@ -104,7 +107,7 @@ const MAX_EXPIRED_PER_PICK = 2;
  *
  * If a session's server is down or full, the session moves, and stays on the new server after the old one recovers. It
  * moves back if its first request on the new server fails. Weight 0 drains a server: it keeps its sessions and gets no
- * new ones.
+ * new ones. A session also moves to the server on which a retry or a hedged request succeeds.
  *
  * The table is local to this process. With several balancers, use `CookieSessions`, or `ConsistentHashing` with a key.
  *
@@ -120,6 +123,13 @@ export class SessionTable<Context> extends Layer<Context> {
 
   /** Marks this as a sticky-session layer, which is not allowed inside a grouping layer. @internal */
   override readonly remembersNodes = true;
+  /**
+   * Whether a retry moves an established session only if its server is down or was not reached. For owners that eject
+   * failing servers themselves. A new session then follows its retry, even with `whenUnavailable: 'refuse'`.
+   *
+   * @internal
+   */
+  movesOnlyIfDown = false;
   readonly #key: (context: Context) => string | number | null | undefined;
   readonly #idleMs: number;
   readonly #keepWhileOpen: boolean;
@@ -164,6 +174,7 @@ export class SessionTable<Context> extends Layer<Context> {
     const key = storedKey(keyOf(this.#key(context)));
     if (key === '') return super.pick(context);
     const session = this.#findLive(key, now);
+    if (session?.isNew === true && this.pickView?.isRetry !== true) session.isNew = false;
     const lease = (session && this.#pickSticky(session)) ?? super.pick(context);
     if (session === undefined) return this.#pinUntilDone(this.#start(key, lease.node, now), lease);
     this.#touch(session, now);
@@ -184,6 +195,7 @@ export class SessionTable<Context> extends Layer<Context> {
     const session = this.#findLive(stored, now) ?? this.#start(stored, node, now);
     if (session.node !== node) this.#move(session, node);
     session.moveToken = undefined;
+    session.isNew = false;
     this.#touch(session, now);
   }
 
@@ -267,7 +279,8 @@ export class SessionTable<Context> extends Layer<Context> {
     const lease = super.pickNode(node);
     if (lease === undefined && this.#waitsWhenFull) throwIfFull(this, node, this.pickView);
     if (lease !== undefined) session.moveToken = undefined;
-    else if (this.#throwsIfUnavailable && this.has(node)) throw new SessionUnavailableError(node);
+    else if (this.#throwsIfUnavailable && this.has(node) && !(this.movesOnlyIfDown && session.isNew))
+      throw new SessionUnavailableError(node);
     return lease ?? pickInPanic(this.inner, node, this.pickView);
   };
 
@@ -279,6 +292,7 @@ export class SessionTable<Context> extends Layer<Context> {
     const { node: previousNode } = session;
     const moveToken = {};
     const defersMove = this.pickView?.isRetry === true;
+    if (defersMove && this.movesOnlyIfDown && !session.isNew && this.#seemsUp(previousNode)) return lease;
     if (!defersMove) this.#move(session, lease.node, moveToken);
     return observeLease(lease, (result) => {
       if (this.#find(session.key) !== session) return; // the session has ended
@@ -288,12 +302,24 @@ export class SessionTable<Context> extends Layer<Context> {
     });
   }
 
+  #seemsUp(node: string): boolean {
+    const state = this.innerStateOf(node);
+    return state !== undefined && isUp(state.reasons) && this.pickView?.unreachable?.has(node) !== true;
+  }
+
   #start(key: string, node: string, now: number): StickySession {
     if (this.#size === this.#maxSessions) {
       this.#delete(this.#sessions.first ?? this.#pinnedSessions.first!);
       this.#counters.evicted++;
     }
-    const session: StickySession = { key: copyString(key), node, usedAt: now, moveToken: undefined, open: 0 };
+    const session: StickySession = {
+      key: copyString(key),
+      node,
+      usedAt: now,
+      moveToken: undefined,
+      open: 0,
+      isNew: true,
+    };
     this.#sessions.set(session.key, session);
     this.#adjustCount(node, 1);
     this.#counters.started++;
