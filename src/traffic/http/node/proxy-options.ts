@@ -36,7 +36,7 @@ export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
    *
    * @defaultValue none
    */
-  readonly sticky?: StickyCookie | (StickyBy & ({ readonly header: string } | { readonly learn: true }));
+  readonly sticky?: StickyCookie | StickyBy;
   /**
    * Whether a request stays open on its server after the client has left, until the response starts or times out. It
    * then keeps its place under `ConnectionLimits`. Set it if your servers finish their work anyway. nginx calls this

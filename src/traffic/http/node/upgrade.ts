@@ -4,11 +4,11 @@ import type { Socket } from 'node:net';
 import { Writable, type Duplex } from 'node:stream';
 import { MalformedError } from '../../../base/core/errors.js';
 import { ABORTED } from '../../balancer/layers/attempts.js';
-import { KEEP_ALIVE_MS } from '../../tcp/node/sockets.js';
 import { formatHead, type ResponseHead } from './response-head.js';
 import { isBodylessGet } from './declined-upgrade.js';
 import { Exchange } from './exchange.js';
 import { addField } from './fields.js';
+import { KEEP_ALIVE_MS } from './keep-alive.js';
 import type { ProxyHost } from './proxy-host.js';
 
 /** The maximum bytes buffered from a client before the server accepts the upgrade. Few clients send any. */

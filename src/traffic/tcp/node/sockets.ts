@@ -1,12 +1,7 @@
 import type { Socket } from 'node:net';
 import { canonicalIp } from '../../../base/id/ip.js';
 import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
-
-/**
- * The idle time before TCP keep-alive probes start. It is shorter than the few minutes after which firewalls and NATs
- * drop an idle connection.
- */
-export const KEEP_ALIVE_MS = 60_000;
+import { KEEP_ALIVE_MS } from '../../http/node/keep-alive.js';
 
 /** Enables half-open connections, `TCP_NODELAY` and keep-alive on a client or server socket. */
 export function prepare(socket: Socket): void {
