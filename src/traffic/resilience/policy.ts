@@ -96,7 +96,7 @@ export class RefusedError extends QuorateError {
   readonly retryAfterMs: number | undefined;
 
   constructor(code: RefusalCode, message: string, retryAfterMs?: number) {
-    const when = retryAfterMs === undefined ? '' : `; try again after ${Math.ceil(retryAfterMs)} ms`;
+    const when = Number.isFinite(retryAfterMs) ? `; try again after ${Math.ceil(retryAfterMs!)} ms` : '';
     super(code, message + when);
     brand(this, 'RefusedError');
     this.retryAfterMs = retryAfterMs;

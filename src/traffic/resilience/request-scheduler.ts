@@ -10,19 +10,20 @@ import { WaitingQueue } from './waiting-queue.js';
 export interface RequestSchedulerOptions {
   /** How many requests may be in flight at once. */
   readonly maxConcurrent: number;
-  /** How many requests may wait. @defaultValue 1000 */
+  /** How many requests may wait, or `Infinity`. @defaultValue 1000 */
   readonly maxQueued?: number;
   /**
-   * The longest time that a request waits in the queue, in milliseconds.
+   * The longest time that a request waits in the queue, in milliseconds. `Infinity` makes the scheduler a plain queue,
+   * as a batch job needs: `targetDelayMs` then defaults to `Infinity` too.
    *
    * @defaultValue 5000, because users seldom wait longer
    */
   readonly queueTimeoutMs?: number;
   /**
    * The acceptable waiting time in the queue, in milliseconds. If waiting times stay above it for `intervalMs`, the
-   * scheduler starts to drop requests.
+   * scheduler starts to drop requests, however long `queueTimeoutMs` is. `Infinity` turns that off.
    *
-   * @defaultValue 100
+   * @defaultValue 100, or `Infinity` if `queueTimeoutMs` is `Infinity`
    */
   readonly targetDelayMs?: number;
   /**
@@ -71,12 +72,13 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   constructor(options: RequestSchedulerOptions) {
     checkOptions('options', options, 'an object with maxConcurrent');
     checkOptionKeys('RequestScheduler', options, OPTION_KEYS);
-    const { maxConcurrent, maxQueued = 1000, queueTimeoutMs = 5000, targetDelayMs = 100, intervalMs = 1000 } = options;
+    const { maxConcurrent, maxQueued = 1000, queueTimeoutMs = 5000, intervalMs = 1000 } = options;
+    const { targetDelayMs = queueTimeoutMs === Infinity ? Infinity : 100 } = options;
     this.#clock = checkClock(options.clock);
     this.#maxConcurrent = checkNumber('maxConcurrent', maxConcurrent, { min: 1 });
-    checkNumber('maxQueued', maxQueued, { min: 0 });
-    checkNumber('queueTimeoutMs', queueTimeoutMs, { min: 0 });
-    this.#targetDelayMs = checkNumber('targetDelayMs', targetDelayMs, { min: 0 });
+    for (const [name, limit] of Object.entries({ maxQueued, queueTimeoutMs, targetDelayMs }))
+      if (limit !== Infinity) checkNumber(name, limit, { min: 0 });
+    this.#targetDelayMs = targetDelayMs;
     this.#intervalMs = checkNumber('intervalMs', intervalMs, { min: 1 });
     this.#queue = new WaitingQueue('the request scheduler', maxQueued, queueTimeoutMs, this.#clock);
   }
@@ -168,7 +170,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   }
 
   #delayError(): OverloadedError {
-    const limit = `${this.#targetDelayMs} ms (targetDelayMs)`;
+    const limit = `${this.#targetDelayMs} ms (targetDelayMs), which a plain queue sets to Infinity`;
     return new OverloadedError('the waiting time in the request scheduler', limit);
   }
 }

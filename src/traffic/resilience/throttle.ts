@@ -2,10 +2,11 @@ import type { Clock } from '../../base/core/clock.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { ignoreRejection, numberSource } from '../../base/core/callback-results.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
+import { onAbort } from '../../base/waiting/index.js';
 import { TimeWindow } from './breaker/outcome-window.js';
 import { responseFailureOf, tryClassify } from './http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.js';
-import { verdictOf, type Verdict } from './verdict.js';
+import { isOutOfTime, verdictOf, type Verdict } from './verdict.js';
 
 /** Options of {@link AdaptiveThrottle}. */
 export interface AdaptiveThrottleOptions {
@@ -32,7 +33,7 @@ export interface AdaptiveThrottleOptions {
 
 /** What {@link AdaptiveThrottle.status} returns. */
 export interface AdaptiveThrottleStatus {
-  /** The number of calls in the window, including those that the throttle refused. */
+  /** The number of calls in the window, including those that the throttle refused. `run` counts a call at its end. */
   readonly calls: number;
   readonly accepted: number;
   /** The fraction of calls being refused, from 0 to below 1. */
@@ -43,6 +44,8 @@ export interface AdaptiveThrottleStatus {
  * Client-side throttling: the fewer calls the server accepts, the more are refused locally ("Site Reliability
  * Engineering", chapter "Handling Overload"). It is gentler than a breaker, since some calls always pass. It works only
  * with many calls per minute. If calls are rare, use `CircuitBreaker`.
+ *
+ * `run` counts a call when it ends or times out, so use a `TimeLimit` to detect a server that hangs.
  *
  * A dead server gets about one call per window. Each accepted call lets `multiplier` more pass at once, so traffic
  * returns within a few round trips of the first success.
@@ -86,16 +89,11 @@ export class AdaptiveThrottle implements Policy {
 
   /**
    * Returns whether a call may be made, and counts it either way. Call {@link AdaptiveThrottle.accept} if the server
-   * accepts it.
+   * accepts it. Until then the call counts as not accepted, so use `run` for bursts and slow calls.
    */
   allow(now = this.#clock.now()): boolean {
-    if (countOf(this.#calls, now) === 0) this.#unacceptedSince = undefined;
-    const refusalRate = this.#refusalRate(now);
-    this.#calls.add(false, now);
-    this.#unacceptedSince ??= now;
-    const isDead = now - this.#unacceptedSince > this.#windowMs;
-    const isAllowed = refusalRate === 0 || (isDead ? this.#takeProbe(refusalRate) : this.#random() >= refusalRate);
-    if (isAllowed) this.#recentlySent.add(false, now);
+    const isAllowed = this.#admit(now);
+    this.#count(now);
     return isAllowed;
   }
 
@@ -114,8 +112,17 @@ export class AdaptiveThrottle implements Policy {
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);
-    if (!this.allow())
+    if (!this.#admit(this.#clock.now())) {
+      this.#count();
       throw new RefusedError('throttled', 'the call was not sent, since the server refused too many recent calls');
+    }
+    let isCounted = false;
+    const countOnce = (): void => {
+      if (!isCounted) this.#count();
+      isCounted = true;
+    };
+    // A task that ignores the signal of an outer timeout may never end.
+    const unwatch = signal && onAbort(signal, () => isOutOfTime(signal) && countOnce());
     let isAccepted = true;
     try {
       const result = await task(signal);
@@ -127,6 +134,8 @@ export class AdaptiveThrottle implements Policy {
       isAccepted = ignoreRejection(this.#judge(error, signal)) === 'ignored';
       throw error;
     } finally {
+      unwatch?.();
+      countOnce();
       if (isAccepted) this.accept();
     }
   }
@@ -135,6 +144,20 @@ export class AdaptiveThrottle implements Policy {
   status(): AdaptiveThrottleStatus {
     const refusalRate = this.#refusalRate(this.#clock.now());
     return { calls: this.#calls.calls, accepted: this.#acceptedCalls.calls, refusing: refusalRate };
+  }
+
+  #admit(now: number): boolean {
+    const refusalRate = this.#refusalRate(now);
+    const isDead = now - (this.#unacceptedSince ?? now) > this.#windowMs;
+    const isAllowed = refusalRate === 0 || (isDead ? this.#takeProbe(refusalRate) : this.#random() >= refusalRate);
+    if (isAllowed) this.#recentlySent.add(false, now);
+    return isAllowed;
+  }
+
+  #count(now = this.#clock.now()): void {
+    if (countOf(this.#calls, now) === 0) this.#unacceptedSince = undefined;
+    this.#calls.add(false, now);
+    this.#unacceptedSince ??= now;
   }
 
   /**

@@ -79,7 +79,7 @@ export class WaitingQueue<Request, T> {
   wait(request: Request, options: WaitOptions = {}): Promise<T> {
     const { priority = 0, timeoutMs = this.#timeoutMs, signal } = options;
     checkNumber('priority', priority, { min: 0, max: PRIORITIES - 1 });
-    checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
+    if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
     checkSignal(signal);
     this.checkOpen();
     if (this.#length >= this.#limit && !this.shed(priority)) throw new OverloadedError(this.#name, this.#limit);

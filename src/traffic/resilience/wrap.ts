@@ -45,11 +45,12 @@ const RANKS: Readonly<Record<PolicyKind, number>> = {
 
 /**
  * Exceptions to `RANKS`: the lower-ranked kinds that a policy may still wrap. Around a retry, a breaker counts all
- * attempts as one call, and a concurrency limit holds one slot across them.
+ * attempts as one call, and a concurrency limit holds one slot across them. Around a rate limit, a concurrency limit
+ * keeps the pace: calls that were paced before they wait for a slot would leave together.
  */
 const MAY_WRAP: Readonly<Partial<Record<PolicyKind, readonly PolicyKind[]>>> = {
   breaker: ['total-time-limit', 'retry'],
-  'concurrency-limit': ['total-time-limit', 'retry', 'throttle', 'breaker', 'attempt-time-limit'],
+  'concurrency-limit': ['total-time-limit', 'retry', 'throttle', 'breaker', 'rate-limit', 'attempt-time-limit'],
 };
 
 /** For error messages: what goes wrong if a policy is nested too deeply. */

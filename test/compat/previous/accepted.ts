@@ -158,6 +158,60 @@ export const ACCEPTED: readonly Accepted[] = [
     })),
   },
   {
+    reason: 'corrected wrong result',
+    change: '`AdaptiveThrottle.run` counts a call when it ends or times out.',
+    promise: {
+      file: 'src/traffic/resilience/throttle.ts',
+      sentence: 'Runs a task unless the server would probably refuse it.',
+    },
+    provenBy: {
+      file: 'traffic/resilience/throttle.test.ts',
+      name: 'AdaptiveThrottle refuses no call of a burst to a healthy server, however slow',
+    },
+    tests: [
+      {
+        file: 'traffic/resilience/throttle.test.ts',
+        name: 'AdaptiveThrottle sends a hung server only a few calls',
+        failsWith: 'expected 600 to be less than 15',
+      },
+    ],
+  },
+  {
+    reason: 'corrected wrong result',
+    change: "During a probe, a breaker's refusal has no `retryAfterMs`.",
+    promise: {
+      file: 'docs/guide/resilience.md',
+      sentence: '`Retry` waits for an open breaker inside it, if that takes at most `maxBackoffMs`.',
+    },
+    provenBy: { file: 'traffic/resilience/wrap.test.ts', name: 'calls in a Retry outlast the probe of a breaker' },
+    tests: [
+      {
+        file: 'traffic/resilience/breaker/circuit-breaker.test.ts',
+        name: 'which results a breaker counts reopens when a probe hangs for `probeTimeoutMs`',
+        failsWith: 'the circuit breaker is open',
+      },
+    ],
+  },
+  {
+    reason: 'corrected wrong result',
+    change: '`wrap` accepts a concurrency limit outside a rate limit, the only order that keeps the pace.',
+    promise: {
+      file: 'docs/guide/resilience.md',
+      sentence: 'If one policy would defeat another, `wrap` throws a `PolicyOrderError` that shows a correct order.',
+    },
+    provenBy: {
+      file: 'traffic/resilience/wrap.test.ts',
+      name: 'a concurrency limit around a LeakyQueue keeps the pace after a stall',
+    },
+    tests: [
+      {
+        file: 'traffic/resilience/wrap.test.ts',
+        name: 'wrap accepts any two policies in the documented order, and rejects unsafe reversed orders',
+        failsWith: 'to throw an error',
+      },
+    ],
+  },
+  {
     reason: 'internal or wording',
     change: 'One patient attempt to connect replaces the learned connect timeout and its probe.',
     tests: [

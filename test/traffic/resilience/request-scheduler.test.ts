@@ -143,3 +143,17 @@ it('a scheduler resets its shedding rate between overloads', async () => {
   expect(first).toBeLessThan(40);
   expect(await overload()).toBe(first);
 });
+
+it.each([
+  [{ queueTimeoutMs: Infinity }, false],
+  [{ queueTimeoutMs: 600_000, targetDelayMs: Infinity }, false],
+  [{ queueTimeoutMs: Infinity, targetDelayMs: 100 }, true],
+  [{ queueTimeoutMs: 600_000 }, true],
+])('whether a RequestScheduler with %o sheds calls of a long batch is %s', async (options, sheds) => {
+  const clock = new VirtualClock();
+  const scheduler = new RequestScheduler({ maxConcurrent: 5, maxQueued: Infinity, clock, ...options });
+  const call = () => new Promise<void>((resolve) => clock.after(100, resolve));
+  const results = Promise.allSettled(Array.from({ length: 1500 }, () => scheduler.run(call)));
+  await clock.run(60_000);
+  expect((await results).some(({ status }) => status === 'rejected')).toBe(sheds);
+});

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
-import { AdaptiveThrottle } from 'quorate/resilience';
+import { AdaptiveThrottle, TimeLimit, wrap } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 
 describe('AdaptiveThrottle', () => {
@@ -45,12 +45,35 @@ describe('AdaptiveThrottle', () => {
   });
 });
 
-it('AdaptiveThrottle sends a hung server only a few calls', () => {
+it.each(['attempt', 'total'] as const)(
+  'AdaptiveThrottle sends a hung server only a few calls under a timeout with the scope %s',
+  async (scope) => {
+    const clock = new VirtualClock();
+    const throttle = new AdaptiveThrottle({ clock, random: seededRandom(1) });
+    const timeout = new TimeLimit({ clock, timeoutMs: 500, scope });
+    const policy = scope === 'total' ? wrap(timeout, throttle) : wrap(throttle, timeout);
+    let sent = 0;
+    for (let i = 0; i < 600; i++) {
+      policy.run(() => new Promise(() => void sent++)).catch(() => {});
+      await clock.run(100);
+    }
+    expect(sent).toBeLessThan(15);
+  },
+);
+
+it('AdaptiveThrottle refuses no call of a burst to a healthy server, however slow', async () => {
   const clock = new VirtualClock();
-  const throttle = new AdaptiveThrottle({ clock, random: seededRandom(1) });
-  let sent = 0;
-  for (; clock.now() < 60_000; clock.advance(100)) throttle.run(() => new Promise(() => void sent++)).catch(() => {});
-  expect(sent).toBeLessThan(15);
+  const throttle = new AdaptiveThrottle({ clock, random: () => 0 });
+  for (const ms of [100, 30_000, 200_000]) {
+    const call = () => new Promise<void>((resolve) => clock.after(ms, resolve));
+    await Promise.all([...Array.from({ length: 50 }, () => throttle.run(call)), clock.run(500_000)]);
+  }
+});
+
+it('AdaptiveThrottle counts a call once if its task ends after a timeout', async () => {
+  const [throttle, caller] = [new AdaptiveThrottle({ clock: new VirtualClock() }), new AbortController()];
+  await throttle.run(() => caller.abort(new DOMException('late', 'TimeoutError')), { signal: caller.signal });
+  expect(throttle.status()).toMatchObject({ calls: 1, accepted: 1 });
 });
 
 it('AdaptiveThrottle sends a dead server about one call per window, at even intervals', () => {
@@ -77,4 +100,9 @@ it('AdaptiveThrottle reports no refusals after a pause in successful calls', () 
   if (throttle.allow()) throttle.accept();
   clock.advance(60_000);
   expect(throttle.status().refusing).toBe(0);
+});
+
+it('AdaptiveThrottle.allow counts a call as not accepted at once, and so detects a hung server without a timeout', () => {
+  const throttle = new AdaptiveThrottle({ clock: new VirtualClock(), random: seededRandom(1) });
+  expect(Array.from({ length: 600 }, () => throttle.allow()).filter(Boolean).length).toBeLessThan(15);
 });

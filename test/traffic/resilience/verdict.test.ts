@@ -9,6 +9,7 @@ import {
   RefusedError,
   Retry,
 } from 'quorate/resilience';
+import { VirtualClock } from 'quorate/testing';
 import { ERRORS } from '../../../src/base/core/error-table.js';
 import { isCallersMistake, isFinalError, isNotYet, isSameEverywhere } from '../../../src/traffic/resilience/verdict.js';
 
@@ -126,4 +127,18 @@ it('the error classifiers agree with the ERRORS table for every code and outcome
 
 it.each(['ECONNRESET', 'EMFILE'])("status 400 caused by %s is not the caller's mistake", (code) => {
   expect(isCallersMistake(httpError({ status: 400, cause: systemError(code) }))).toBe(false);
+});
+
+it("a ConcurrencyLimiter's drops and a Fallback's refusals agree with the error table for each code", async () => {
+  for (const code of Object.keys(ERRORS)) {
+    const error = new QuorateError(code, 'failed');
+    const { kind, grpc, fault, duration } = meaningOf(error);
+    let isDrop = false;
+    const algorithm = { limit: 1, update: ({ dropped }: { dropped: boolean }) => void (isDrop = dropped) };
+    const clock = new VirtualClock();
+    const limiter = new ConcurrencyLimiter({ algorithm, minCalls: 1, windowMs: 1, clock });
+    await limiter.run(() => (clock.advance(10), Promise.reject(error))).catch(() => {});
+    expect([code, isDrop]).toEqual([code, grpc === 4 || (kind === 'busy' && grpc === 8)]);
+    expect([code, fault === 'caller' && duration === 'temporary']).toEqual([code, false]);
+  }
 });

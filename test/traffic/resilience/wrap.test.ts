@@ -4,6 +4,7 @@ import {
   Bulkhead,
   CircuitBreaker,
   Fallback,
+  LeakyQueue,
   RateLimiter,
   RequestScheduler,
   Retry,
@@ -63,7 +64,7 @@ describe('wrap', () => {
   it('accepts any two policies in the documented order, and rejects unsafe reversed orders', () => {
     const mayWrap = new Map<Policy, Policy[]>([
       [breaker, [total, retry, throttle]],
-      [bulkhead, [total, retry, throttle, breaker, attempt]],
+      [bulkhead, [total, retry, throttle, breaker, limiter, attempt]],
     ]);
     for (const [i, outer] of all.entries())
       for (const inner of all.slice(i + 1)) {
@@ -126,4 +127,30 @@ it("`wrap` types the task's signal as non-optional if the policies include a Tim
   await wrap(breaker).run((signal) => ({ signal }) satisfies RequestInit);
   policy = wrap(breaker);
   expect(policy.parts).toEqual([breaker]);
+});
+
+it('a concurrency limit around a LeakyQueue keeps the pace after a stall', async () => {
+  const clock = new VirtualClock();
+  const policy = wrap(
+    new RequestScheduler({ maxConcurrent: 10, queueTimeoutMs: 60_000, targetDelayMs: 60_000, clock }),
+    new LeakyQueue({ limit: 20, windowMs: 1000, maxWaitMs: 1000, clock }),
+  );
+  const starts: number[] = [];
+  const call = () => {
+    starts.push(clock.now());
+    return new Promise<void>((resolve) => clock.after(Math.max(20, 3000 - clock.now()), resolve));
+  };
+  await Promise.all([...Array.from({ length: 80 }, () => policy.run(call)), clock.run(60_000)]);
+  expect(Math.min(...starts.slice(1).map((at, i) => at - starts[i]!))).toBe(50);
+});
+
+it('calls in a Retry outlast the probe of a breaker', async () => {
+  const clock = new VirtualClock();
+  const breaker = new CircuitBreaker({ clock, windowCalls: 4, openMs: 1000 });
+  const policy = wrap(new Retry({ clock, maxAttempts: 10 }), breaker);
+  for (let i = 0; i < 4; i++) await breaker.run(() => Promise.reject(new Error('down'))).catch(() => {});
+  const call = () => new Promise<void>((resolve) => clock.after(200, resolve));
+  await Promise.all([...Array.from({ length: 20 }, () => policy.run(call)), clock.run(60_000)]);
+  breaker.force('open');
+  await expect(breaker.run(call)).rejects.toThrow(/^the circuit breaker is open$/);
 });

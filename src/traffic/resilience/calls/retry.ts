@@ -102,8 +102,8 @@ export class Retry implements Policy {
     this.#rules = checkOptions('options', options);
     checkOptionKeysLite('Retry', options, OPTION_KEYS);
     this.#clock = checkClock(options.clock);
-    this.#maxAttempts = options.maxAttempts ?? 3;
-    if (this.#maxAttempts !== Infinity) checkNumber('maxAttempts', this.#maxAttempts, { min: 1 });
+    const maxAttempts = (this.#maxAttempts = options.maxAttempts ?? 3);
+    if (maxAttempts !== Infinity) checkNumber('maxAttempts', maxAttempts, { min: 1 });
     this.#onRetry = options.onRetry;
     this.#budget = options.budget ?? new RetryBudget({ now: () => this.#clock.now() });
     this.#isRetryable = checkFunction(

@@ -20,7 +20,7 @@ export interface ExpressRateLimitStore {
    * @throws InvalidOptionError if `limit` or `windowMs` differs between the middleware and the limiter. The limiter's
    * values apply in any case
    */
-  init(options: { readonly limit: unknown; readonly windowMs: number }): void;
+  init(options: { readonly limit: unknown; readonly windowMs: number; readonly skipFailedRequests?: unknown }): void;
   /** Counts a request, if it is allowed. */
   increment(key: string): Promise<ExpressRateLimitHits>;
   /** Refunds a request that was counted. */
@@ -45,9 +45,9 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
   if (typeof (limiter as Partial<SharedRateLimiter> | undefined)?.reset !== 'function')
     throw new InvalidOptionError('limiter', limiter, 'a RedisRateLimiter or an SqlRateLimiter');
   const { rule, prefix } = limiter;
-  // Tracks each key's rejected requests. The middleware may call `decrement` for those too, until their `resetTime`.
+  // Tracks each key's rejected requests. The middleware may call `decrement` for those too, once it has answered.
   // The limiter never counted them, so passing that refund on would let extra requests through.
-  const refusals = new KeyedNumbers(2, rule.windowMs, MAX_KEYS);
+  const refusals = new KeyedNumbers(2, 2 * rule.windowMs, MAX_KEYS);
   const refusalsOf = (key: string): Float64Array => {
     const offset = refusals.offsetOf(key, systemClock.now());
     const numbers = refusals.numbers.subarray(offset, offset + 2);
@@ -55,9 +55,15 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
   };
   /** The middleware refuses a request whose `totalHits` are more than this. */
   let maxHits = rule.limit;
+  /**
+   * How long after its `resetTime` the refund of a refusal may still arrive. Without `skipFailedRequests` none is due,
+   * and remembered refusals would only swallow the refunds of successful requests.
+   */
+  let lateRefundMs = rule.windowMs;
   return {
     prefix,
-    init({ limit, windowMs }) {
+    init({ limit, windowMs, skipFailedRequests }) {
+      if (skipFailedRequests === false) lateRefundMs = 0;
       if (typeof limit === 'number') maxHits = limit;
       if (limit !== rule.limit) throw new InvalidOptionError('limit', limit, `${rule.limit}, as in the limiter`);
       if (windowMs !== rule.windowMs)
@@ -69,7 +75,7 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
       const numbers = refusalsOf(key);
       const resetTime = dateAfter(retryAfterMs);
       numbers[COUNT]!++;
-      numbers[UNTIL] = Math.max(numbers[UNTIL]!, resetTime.getTime());
+      numbers[UNTIL] = Math.max(numbers[UNTIL]!, resetTime.getTime() + lateRefundMs);
       return { totalHits: maxHits + 1, resetTime };
     },
     async decrement(key) {

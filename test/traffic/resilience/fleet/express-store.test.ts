@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { systemClock } from 'quorate/core';
 import { expressRateLimitStore, RedisRateLimiter } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 
@@ -32,4 +33,20 @@ it.each([
 it('the express-rate-limit store never reports negative `totalHits` when `burst` exceeds `limit`', async () => {
   const store = storeWith(0, 10);
   expect([await store.get('a'), await store.increment('a')]).toMatchObject([{ totalHits: 0 }, { totalHits: 1 }]);
+});
+
+it.each([
+  [true, 1000, 0],
+  [true, 1500, 1],
+  [false, 100, 0],
+  [false, 500, 1],
+])('with skipFailedRequests %s, a decrement %i ms after a refusal makes %i refunds', async (skip, ms, refunds) => {
+  const limiter = new RedisRateLimiter({ ...RULE, redis: { eval: async () => [1_000_000] } });
+  const [store, refund] = [expressRateLimitStore(limiter), vi.spyOn(limiter, 'refund')];
+  store.init({ ...RULE, skipFailedRequests: skip });
+  const { resetTime } = await store.increment('a');
+  const wall = vi.spyOn(systemClock, 'wall').mockReturnValue(resetTime.getTime() - 333 + ms);
+  onTestFinished(() => wall.mockRestore());
+  await store.decrement('a');
+  expect(refund).toHaveBeenCalledTimes(refunds);
 });
