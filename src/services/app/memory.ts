@@ -44,6 +44,7 @@ class MemoryRateLimiter extends SharedRateLimiter {
         const offset = fullAt.offsetOf(charge.key, clock.now());
         const debt = fullAt.numbers[offset]! > now ? fullAt.numbers[offset]! - now : 0;
         fullAt.numbers[offset] = now + Math.floor(debtAfter(debt, charge, capacity));
+        fullAt.keepFor((fullAt.numbers[offset] - now) / 1000);
         return debt;
       };
       return {

@@ -91,7 +91,8 @@ export const EXEMPT: Readonly<Record<string, string>> = {
   'does not reject because of its server: it falls back, or repeats the request in the background': `
     ExpressRateLimitStore.decrement ExpressRateLimitStore.increment ExpressRateLimitStore.resetKey FleetCache.clear
     FleetCache.delete GroupMember.query Membership.query RedisRateLimiter.consume ReplicaRouter.noteWrite
-    SharedRateLimiter.allow SharedRateLimiter.consume SharedRateLimiter.refund SharedRateLimiter.reset`,
+    SharedRateLimiter.allow SharedRateLimiter.charge SharedRateLimiter.consume SharedRateLimiter.refund
+    SharedRateLimiter.reset`,
   'changes only the memory of this process': `
     Config.reload ConnectionLimits.acquire CookieSessions.acquire LeaderLogNode.lead LeaderRoute.learnMembers
     MemberRegistry.register Membership.setMetadataEntry RequestScheduler.acquire ServiceRegistration.drain

@@ -130,6 +130,16 @@ describe('the parts of an app', () => {
     expect([{ ...without }.sagas, { ...running }.sagas]).toEqual([undefined, running.sagas]);
   });
 
+  it('a rate limiter in memory keeps the debt of an idle key for several windows', async () => {
+    const clock = new VirtualClock();
+    await using app = await openApp('memory:', { clock });
+    const limiter = app.rateLimiter('a', { limit: 3, windowMs: 3000, allowDebt: true });
+    await Promise.all([limiter.charge('k', 30), clock.run(4000)]);
+    for (let i = 0; i < 4; i++) await Promise.all([limiter.allow('other'), clock.run(4000)]);
+    const [{ resetMs }] = await Promise.all([limiter.look('k'), clock.run(1)]);
+    expect(resetMs).toBe(10_000);
+  });
+
   it('`rateLimiter()` returns one limiter per name and rule, whose tokens refill over time', async () => {
     const clock = new VirtualClock();
     await using app = await openApp('memory:', { clock });

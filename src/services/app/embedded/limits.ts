@@ -2,7 +2,7 @@
  * The shared rate limits of an embedded app, as token buckets in replicated state. A bucket is stored as the time at
  * which it will be full again, so a full bucket needs no entry.
  */
-import { QuorateError } from '../../../base/core/errors.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { sha256 } from '../../../base/core/system.js';
 import type { Usage } from '../../../replication/state/capacity.js';
@@ -175,6 +175,9 @@ export class EmbeddedRateLimiter extends SharedRateLimiter {
   /** @throws InvalidOptionError */
   constructor(calls: (signal: AbortSignal | undefined) => Calls<LimitsState>, options: SharedRateLimiterOptions) {
     checkOptionKeys('rateLimiter', options, SHARED_KEYS);
+    // Members of release 1.0 would compute another count for a key in debt, and the replicas would diverge.
+    if (options.allowDebt === true)
+      throw new InvalidOptionError('allowDebt', true, 'left out in an embedded app; use Redis or a database for debt');
     super(options, (rule) => {
       const prefix = prefixOf(rule, options.name);
       return {

@@ -11,11 +11,13 @@ import {
   deferred,
   exponentialMs,
   holdProcess,
+  holdProcessUntil,
   soon,
   unlessAborted,
   type Deferred,
 } from '../../../base/waiting/index.js';
 import { RefusedError } from '../policy.js';
+import { MAX_DEBT_MS } from '../limits/debt.js';
 import { debtAfter, allowedCalls, type Charge, type LimitStore } from './limit-store.js';
 
 /** The store's decision on one call. */
@@ -35,6 +37,7 @@ interface BatcherSettings {
 }
 
 interface WaitingCharge extends Charge {
+  cost: number;
   times: number;
   /** Resolves to the key's debt before this charge; undefined if the store is unavailable. */
   readonly debt: Deferred<number | undefined>;
@@ -44,6 +47,8 @@ type Batch = readonly WaitingCharge[];
 
 const MAX_WAITING_CHARGES = 10_000;
 const MAX_RETRY_MS = 300_000;
+/** Takes the place of the cost in the queue, for the sum of a key's forced charges. */
+const FORCED = Infinity;
 
 /**
  * Batches the calls of one event loop turn into one store request, and tracks whether the store is unavailable. A
@@ -97,7 +102,7 @@ export class ChargeBatcher {
    */
   async charge(key: string, cost: number, signal?: AbortSignal): Promise<LimitDecision | undefined> {
     const { clock, capacity } = this.#settings;
-    if (this.isStoreUnavailable && clock.now() < this.#triedAt + this.#retryMs()) return undefined;
+    if (this.#skipsStore()) return undefined;
     const charge = this.#chargeOf(key, cost);
     const cumulativeCharge = { key, cost, times: ++charge.times };
     const release = holdProcess(clock);
@@ -111,6 +116,24 @@ export class ChargeBatcher {
     } finally {
       release();
     }
+  }
+
+  /**
+   * Adds a cost to a key's debt, even beyond the capacity. Resolves with false while the store is unavailable.
+   *
+   * @throws OverloadedError
+   */
+  async force(key: string, cost: number): Promise<boolean> {
+    if (this.#skipsStore()) return false;
+    const charge = this.#chargeOf(key, FORCED);
+    const sum = charge.times === 0 ? cost : cost - charge.cost;
+    charge.cost = -Math.min(sum, MAX_DEBT_MS * 1000);
+    charge.times = -1;
+    return (await holdProcessUntil(this.#settings.clock, charge.debt.promise)) !== undefined;
+  }
+
+  #skipsStore(): boolean {
+    return this.isStoreUnavailable && this.#settings.clock.now() < this.#triedAt + this.#retryMs();
   }
 
   /**
@@ -158,8 +181,8 @@ export class ChargeBatcher {
   #takeBatch(): Batch {
     const batch: WaitingCharge[] = [];
     for (const [key, charges] of this.#waiting) {
-      const charge = charges.values().next().value!;
-      charges.delete(charge.cost);
+      const [cost, charge] = charges.entries().next().value!;
+      charges.delete(cost);
       this.#waiting.delete(key);
       if (charges.size > 0) this.#waiting.set(key, charges);
       if (batch.push(charge) === this.#settings.store.batchSize) break;

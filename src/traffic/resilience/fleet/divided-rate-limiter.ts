@@ -95,9 +95,9 @@ export class DividedRateLimiter implements Policy {
     return this.#limiter.run(task, options);
   }
 
-  /** Refunds calls. @internal */
-  refund(key: string, calls: number): void {
-    this.#limiter.refund(key, calls);
+  /** Like `RateLimiter.charge`. The whole cost counts against this member's share. */
+  charge(key?: string, calls?: number): void {
+    this.#limiter.charge(key, calls);
   }
 
   /** Returns the counters. */
@@ -120,6 +120,7 @@ export class DividedRateLimiter implements Policy {
     return {
       width: 1,
       keepMs: (Math.max(rule.burst, this.#maxMembers) * rule.windowMs) / rule.limit,
+      paceMs: () => this.#share.windowMs / this.#share.limit,
       waitMs: (...call) => this.#share.waitMs(...call),
       count: (...call) => this.#share.count(...call),
       remaining: (...call) => this.#share.remaining(...call),

@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { RateRule } from '../limits/algorithm.js';
+import { MAX_DEBT_MS } from '../limits/debt.js';
 
 /*
  * The interface between the shared rate limiters and their stores (Redis or SQL). The limiters use GCRA, a form of
@@ -13,6 +14,7 @@ export interface Charge {
   readonly key: string;
   /** The cost of each call. 0 only reads the debt, and a negative cost is a refund. */
   readonly cost: number;
+  /** The number of calls. -1 reverses a refund, and so adds a cost that cannot be refused. */
   readonly times: number;
 }
 
@@ -32,19 +34,28 @@ export interface LimitStore {
    * Atomically sets each key's debt to {@link debtAfter}, rounded down. Charges of the same key apply in order.
    *
    * @param signal - aborts when a request to a pooled store times out
-   * @returns the debt before each charge: integers from 0 to `capacity`, even if the store's clock was set back
+   * @returns the debt before each charge: integers from 0 to `capacity` or {@link debtCeiling}, whichever is more, even
+   * if the store's clock was set back
    */
   charge(charges: readonly Charge[], capacity: number, signal?: AbortSignal): Promise<readonly number[]>;
 }
 
 /** How many of a charge's calls are allowed. */
 export function allowedCalls(debt: number, { cost, times }: Charge, capacity: number): number {
-  return cost > 0 ? Math.min(times, Math.floor((capacity - debt) / cost)) : times;
+  return cost > 0 ? Math.min(times, Math.floor(Math.max(0, capacity - debt) / cost)) : times;
 }
 
 /** The debt after adding a charge's allowed calls. */
 export function debtAfter(debt: number, charge: Charge, capacity: number): number {
   return Math.max(0, debt + charge.cost * allowedCalls(debt, charge, capacity));
+}
+
+/**
+ * The debt that a store accepts even beyond the capacity. A stored debt above both is cut, because it can only mean
+ * that the store's clock was set back.
+ */
+export function debtCeiling({ allowDebt }: { readonly allowDebt?: boolean }): number {
+  return allowDebt === true ? MAX_DEBT_MS * 1000 : 0;
 }
 
 export const VALID_NAME = '1 to 64 letters, digits and the characters _ . / -';

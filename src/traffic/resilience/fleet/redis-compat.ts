@@ -44,7 +44,7 @@ const LIKE_LONG_KEY = /^[\w./-]{1,64}:[\d.]+\/[\d.]+\/[\d.]+:/;
  * capacity, the rule's checksum and the first key's minimum debt, then cost, times and role for each key. A copy
  * directly precedes its count. If only a copy is passed, the script returns the minimum debt for its count.
  */
-const SCRIPT = `local time = redis.call('TIME')
+const scriptOf = (ceiling: number): string => `local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
 local capacity, rule, least, debts = tonumber(ARGV[1]), ARGV[2], tonumber(ARGV[3]), {}
 local function read(key)
@@ -56,8 +56,8 @@ for i, key in ipairs(KEYS) do
   local stored, storedRole, storedRule = read(key)
   local hasOtherRule = storedRule and storedRule ~= rule
   local function charge(atLeast)
-    local debt = math.min(math.max(stored, atLeast), math.floor(capacity))
-    if cost > 0 then times = math.min(times, math.floor((capacity - debt) / cost)) end
+    local debt = math.min(math.max(stored, atLeast), math.max(math.floor(capacity), ${ceiling}))
+    if cost > 0 then times = math.min(times, math.floor(math.max(0, capacity - debt) / cost)) end
     local after = math.max(0, math.floor(debt + cost * times))
     local value = string.format('%.0f', now + after) .. (role == '${UNMARKED_ROLE}' and '' or '.00' .. role .. rule)
     if after ~= stored then redis.call('SET', key, value, 'PX', math.floor(after / 1000) + 1) end
@@ -92,7 +92,7 @@ export class UnnamedRedisStore extends RedisStore {
     const isVerbatim = options.keyPrefix !== undefined;
     // The default batch size is 1: a program written for version 0.1 may run behind a sharding proxy, which breaks
     // multi-key scripts and cannot be detected.
-    super(options, isVerbatim ? '' : prefixOf(rule), 1, SCRIPT);
+    super(options, isVerbatim ? '' : prefixOf(rule), 1, scriptOf);
     this.#checksum = crc32(encoder.encode(prefixOf(rule)));
     this.#isVerbatim = isVerbatim;
     this.#layout = isVerbatim ? 'own' : 'both';

@@ -5,7 +5,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { escapeKey, type Charge, type LimitStore } from './limit-store.js';
+import { debtCeiling, escapeKey, type Charge, type LimitStore } from './limit-store.js';
 import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
 import { RedisScript } from './redis-script.js';
 
@@ -15,14 +15,14 @@ export const DEFAULT_PREFIX = 'quorate:limit:';
  * Implements {@link LimitStore.charge}. The arguments are the capacity, then the cost per call and the number of calls
  * for each key. It is kept short, since some clients send it with each call.
  */
-const SCRIPT = `local call, floor, min, max = redis.call, math.floor, math.min, math.max
+const scriptOf = (ceiling: number): string => `local call, floor, min, max = redis.call, math.floor, math.min, math.max
 local time, capacity, debts = call('TIME'), ARGV[1] + 0, {}
 local now = time[1] * 1e6 + time[2]
 for i = 1, #KEYS do
   local cost, times = ARGV[2 * i] + 0, ARGV[2 * i + 1]
   local stored = max(0, (tonumber(call('GET', KEYS[i])) or 0) - now)
-  debts[i] = min(stored, floor(capacity))
-  if cost > 0 then times = min(times, floor((capacity - debts[i]) / cost)) end
+  debts[i] = min(stored, max(floor(capacity), ${ceiling}))
+  if cost > 0 then times = min(times, floor(max(0, capacity - debts[i]) / cost)) end
   local after = max(0, floor(debts[i] + cost * times))
   if after ~= stored then call('SET', KEYS[i], ('%.0f'):format(now + after), 'PX', floor(after / 1000) + 1) end
 end
@@ -43,12 +43,12 @@ export class RedisStore implements LimitStore {
   #needsSingleKeyCalls: boolean;
 
   /** @param limitPrefix - what follows `keyPrefix` in all keys of this limit */
-  constructor(options: RedisRateLimiterOptions, limitPrefix: string, defaultBatchSize = 32, script = SCRIPT) {
+  constructor(options: RedisRateLimiterOptions, limitPrefix: string, defaultBatchSize = 32, script = scriptOf) {
     const { redis, keyPrefix = DEFAULT_PREFIX, batchSize = defaultBatchSize } = options;
     if (typeof (redis as Partial<typeof redis> | undefined)?.eval !== 'function')
       throw new InvalidOptionError('redis', redis, 'a Redis client with eval, such as an ioredis client');
     if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
-    this.#script = new RedisScript(redis, script);
+    this.#script = new RedisScript(redis, script(debtCeiling(options)));
     this.#needsSingleKeyCalls = options.batchSize === 1;
     this.prefix = keyPrefix + limitPrefix;
     this.batchSize = checkNumber('batchSize', batchSize, { min: 1, max: 1000 });

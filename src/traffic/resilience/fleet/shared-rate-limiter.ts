@@ -1,16 +1,16 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, pickOptions } from '../../../base/core/options.js';
+import { checkBoolean, checkNumber, pickOptions } from '../../../base/core/options.js';
 import { reporter } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
-import type { RateRule } from '../limits/algorithm.js';
+import { checkCharge, type RateRule } from '../limits/algorithm.js';
 import { KeyedNumbers } from '../limits/keyed-numbers.js';
 import { readRule } from '../limits/rate-limiter.js';
 import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.js';
 import { ChargeBatcher, type LimitDecision } from './charge-batcher.js';
-import type { LimitStore } from './limit-store.js';
+import { debtCeiling, type LimitStore } from './limit-store.js';
 
 /** The options that `RedisRateLimiter` and `SqlRateLimiter` share. */
 export interface SharedRateLimiterOptions extends DividedRateLimiterOptions {
@@ -36,9 +36,16 @@ export interface SharedRateLimiterOptions extends DividedRateLimiterOptions {
    * @defaultValue `'share'`
    */
   readonly whenAway?: 'share' | 'allow' | 'refuse';
+  /**
+   * Lets {@link SharedRateLimiter.charge} take a key beyond its limit. Set it in all processes that share the limit.
+   * Without it, a limiter takes such a count for the result of a clock that was set back, and cuts it to the limit.
+   *
+   * @defaultValue false
+   */
+  readonly allowDebt?: boolean;
 }
 
-export const SHARED_KEYS = `${DIVIDED_KEYS} name timeoutMs retryMs whenAway` as const;
+export const SHARED_KEYS = `${DIVIDED_KEYS} name timeoutMs retryMs whenAway allowDebt` as const;
 
 /** What {@link SharedRateLimiter.status} returns. */
 export interface SharedRateLimiterStatus {
@@ -84,6 +91,8 @@ export abstract class SharedRateLimiter implements Policy {
    */
   readonly #callCost: number;
   readonly #maxDebt: number;
+  /** The most that `charge` can make a key owe; 0 without `allowDebt`. */
+  readonly #debtCeiling: number;
   readonly #retryMs: number;
   readonly #whenUnavailable: 'share' | 'allow' | 'refuse';
   readonly #fallback: DividedRateLimiter;
@@ -104,6 +113,7 @@ export abstract class SharedRateLimiter implements Policy {
     this.#storeName = store.name;
     this.#callCost = (this.rule.windowMs * 1000) / this.rule.limit;
     this.#maxDebt = (this.rule.burst + 0.001) * this.#callCost; // 0.001 absorbs floating-point error, as in `gcra`
+    this.#debtCeiling = debtCeiling({ allowDebt: checkBoolean('allowDebt', options.allowDebt ?? false) });
     this.#retryMs = checkNumber('retryMs', retryMs, { min: 0, integer: false });
     this.#whenUnavailable = whenAway;
     this.#fallback = new DividedRateLimiter(pickOptions(options, DIVIDED_KEYS));
@@ -157,15 +167,26 @@ export abstract class SharedRateLimiter implements Policy {
    * @throws InvalidOptionError if `calls` is invalid
    */
   async refund(key = '', calls = 1): Promise<void> {
-    checkNumber('calls', calls, { min: 0 });
-    this.#clearRefusal(key);
-    if ((await this.#charge(key, -calls)) === undefined) this.#fallback.refund(key, calls);
-    this.#clearRefusal(key); // again, since a concurrent call may have cached a rejection during the await
+    await this.#adjust(key, -checkNumber('calls', calls, { min: 0 }));
+  }
+
+  /**
+   * Like `RateLimiter.charge`: counts a cost that is known only after the call, even if the key goes into debt. It needs
+   * the option `allowDebt`. While the store is unavailable, the charge applies only to this member's share.
+   *
+   * @param calls - the cost. A negative cost gives calls back, for example if an estimate was too high
+   * @throws OverloadedError if too many calls are already waiting for the database
+   * @throws InvalidOptionError if `calls` is not a finite number, or `allowDebt` is not set
+   */
+  async charge(key = '', calls = 1): Promise<void> {
+    if (this.#debtCeiling === 0) throw new InvalidOptionError('allowDebt', false, 'true in a limiter that uses charge');
+    checkCharge(calls);
+    await this.#adjust(key, Math.max(calls, -this.#mostOwed()));
   }
 
   /** Restores the full limit of a key, like a {@link SharedRateLimiter.refund} of all its calls. */
   reset(key = ''): Promise<void> {
-    return this.refund(key, this.rule.burst + 1);
+    return this.#adjust(key, -this.#mostOwed());
   }
 
   /**
@@ -202,6 +223,19 @@ export abstract class SharedRateLimiter implements Policy {
     if (result.allowed) this.#allowed++;
     else this.#refused++;
     return result;
+  }
+
+  /** Adds calls to a key, or gives them back, without checking the limit. */
+  async #adjust(key: string, calls: number): Promise<void> {
+    this.#clearRefusal(key);
+    const request = calls > 0 ? this.#batcher.force(String(key), calls * this.#callCost) : this.#charge(key, calls);
+    if (!(await request)) this.#fallback.charge(key, calls);
+    this.#clearRefusal(key); // again, since a concurrent call may have cached a rejection during the await
+  }
+
+  /** More calls than any key can have used. */
+  #mostOwed(): number {
+    return this.rule.burst + 1 + this.#debtCeiling / this.#callCost;
   }
 
   /**

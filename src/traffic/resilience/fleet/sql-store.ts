@@ -15,7 +15,7 @@ import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.js';
 import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
-import { debtAfter, escapeKey, type Charge, type LimitStore } from './limit-store.js';
+import { debtAfter, debtCeiling, escapeKey, type Charge, type LimitStore } from './limit-store.js';
 
 /**
  * A SQL expression for the current time in microseconds since the Unix epoch. On PostgreSQL it keeps advancing while a
@@ -64,6 +64,7 @@ export class SqlStore implements LimitStore {
   readonly #table: SqlTable;
   /** The PostgreSQL statements for a single charge, for one charge per key, and for several charges per key. */
   readonly #upserts: Readonly<Record<'single' | 'oneEach' | 'manyEach', Upsert>>;
+  readonly #ceiling: number;
   readonly #clock: Clock;
   readonly #report: Report;
   /** Whether PostgreSQL has shown that its default isolation is stricter than READ COMMITTED. */
@@ -72,13 +73,18 @@ export class SqlStore implements LimitStore {
   #sweepAt = -Infinity;
   #chargesUntilSweep = 0;
 
-  constructor(table: SqlTable, prefix: string, options: ReportOptions & { readonly clock?: Clock }) {
+  constructor(
+    table: SqlTable,
+    prefix: string,
+    options: ReportOptions & { readonly clock?: Clock; readonly allowDebt?: boolean },
+  ) {
     this.prefix = prefix;
     this.#table = table;
+    const ceiling = (this.#ceiling = debtCeiling(options));
     this.#upserts = {
-      single: buildSingleUpsert(table.name),
-      oneEach: buildBatchUpsert(table.name, debtAfterOneSql),
-      manyEach: buildBatchUpsert(table.name, debtAfterManySql),
+      single: buildSingleUpsert(table.name, ceiling),
+      oneEach: buildBatchUpsert(table.name, ceiling, debtAfterOneSql),
+      manyEach: buildBatchUpsert(table.name, ceiling, debtAfterManySql),
     };
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, `could not delete expired rows from ${table.name}`);
@@ -168,7 +174,7 @@ export class SqlStore implements LimitStore {
     );
     const rows = storedRows.map((row) => {
       const [id, now] = [String(row['id']), Number(row['moment'])];
-      const debt = Math.min(Math.max(0, Number(row['full_at']) - now), Math.floor(capacity));
+      const debt = Math.min(Math.max(0, Number(row['full_at']) - now), Math.max(Math.floor(capacity), this.#ceiling));
       const after = charges.get(id)!.reduce((owed, charge) => Math.floor(debtAfter(owed, charge, capacity)), debt);
       return { id, debt, fullAt: now + after };
     });
@@ -220,7 +226,7 @@ const ON_CONFLICT = {
 
 /** {@link debtAfter} in PostgreSQL. `$2` is the capacity. */
 function debtAfterSql(debt: string, cost: string, times: string): string {
-  const fittingCalls = `floor(($2::float8 - ${debt}) / nullif(greatest(${cost}, 0), 0))`; // `least` ignores null
+  const fittingCalls = `floor(greatest(0, $2::float8 - ${debt}) / nullif(greatest(${cost}, 0), 0))`; // `least` ignores null
   return `greatest(0, floor(${debt} + ${cost} * least(${times}, ${fittingCalls})))::bigint`;
 }
 
@@ -252,20 +258,21 @@ interface Upsert {
  *
  * @param newDebt - the SQL expression for an existing row's new debt, in terms of its current debt `owed`
  */
-function buildUpsert(table: string, newRows: string, newDebt: string): Upsert {
+function buildUpsert(table: string, ceiling: number, newRows: string, newDebt: string): Upsert {
   const text = `INSERT INTO ${table} AS stored (id, full_at) ${newRows}
     ON CONFLICT (id) DO UPDATE SET (debt, full_at) = (
       SELECT owed, moment + ${newDebt}
       FROM (SELECT ${NOW.postgres} AS moment) clock,
-        LATERAL (SELECT least(greatest(0, stored.full_at - moment), floor($2::float8)::bigint) AS owed) debts)
+        LATERAL (SELECT least(greatest(0, stored.full_at - moment), greatest(floor($2::float8)::bigint, ${ceiling})) AS owed) debts)
     RETURNING id, debt`;
   return { autocommit: statement('postgres', markPrepared(text)), inTransaction: statement('postgres', text) };
 }
 
 /** The upsert for a single charge. The parameters are id, capacity, cost, times, and the debt of a new row. */
-function buildSingleUpsert(table: string): Upsert {
+function buildSingleUpsert(table: string, ceiling: number): Upsert {
   return buildUpsert(
     table,
+    ceiling,
     `VALUES ($1, ${NOW.postgres} + $5::float8::bigint)`,
     debtAfterSql('owed', '$3::float8', '$4::float8'),
   );
@@ -275,8 +282,8 @@ function buildSingleUpsert(table: string): Upsert {
  * The upsert for several charges. `$1` is a JSON object that maps each row id to a flat list:
  * `[cost, times, cost, times, ...]`.
  */
-function buildBatchUpsert(table: string, newDebtSql: (debt: string, list: string) => string): Upsert {
+function buildBatchUpsert(table: string, ceiling: number, newDebtSql: (debt: string, list: string) => string): Upsert {
   const newRows = `SELECT key, ${NOW.postgres} + ${newDebtSql('0', 'value')}
     FROM jsonb_each($1::text::jsonb) ORDER BY key COLLATE "C"`;
-  return buildUpsert(table, newRows, newDebtSql('owed', '$1::text::jsonb -> stored.id'));
+  return buildUpsert(table, ceiling, newRows, newDebtSql('owed', '$1::text::jsonb -> stored.id'));
 }

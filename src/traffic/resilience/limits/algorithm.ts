@@ -19,7 +19,7 @@ export interface LimitAlgorithm {
   readonly keepMs: number;
   /** Milliseconds until the given number of calls may pass; 0 if they may pass now. */
   waitMs(numbers: Float64Array, at: number, calls: number, now: number): number;
-  /** Counts calls that pass. */
+  /** Counts calls that pass. A negative number, which comes only from `charge`, gives calls back. */
   count(numbers: Float64Array, at: number, calls: number, now: number): void;
   /** How many calls may pass now. A fractional part is a call that will be allowed soon. */
   remaining(numbers: Float64Array, at: number, now: number): number;
@@ -32,9 +32,16 @@ export interface LimitAlgorithm {
    * @param most - the new `burst`; earlier calls beyond that may be left out
    */
   history?(numbers: Float64Array, at: number, now: number, most: number): (readonly [calls: number, time: number])[];
+  /** The time in which a key earns one call, if the rule does not say. @internal */
+  paceMs?(): number;
 }
 
 /** Rejects a custom `burst`, for algorithms that always allow the whole limit at once. @throws InvalidOptionError */
 export function refuseBurst({ limit, burst }: RateRule): void {
   if (burst !== limit) throw new InvalidOptionError('burst', burst, 'left out, since only gcra supports it');
+}
+
+/** Checks the argument of `charge`. @throws InvalidOptionError */
+export function checkCharge(calls: number): void {
+  if (!Number.isFinite(calls)) throw new InvalidOptionError('calls', calls, 'a finite number');
 }

@@ -49,6 +49,17 @@ export class KeyedNumbers {
     this.#keepMs = Math.max(this.#keepMs, ms);
   }
 
+  /** Returns a copy in which each key has more numbers. The new numbers are zero. O(keys). */
+  widen(width: number, now: number): KeyedNumbers {
+    const wider = new KeyedNumbers(width, this.#keepMs, 2 * this.#maxPerGeneration);
+    wider.forgotten = this.forgotten;
+    this.forEach((key, numbers, at) => {
+      const offset = wider.offsetOf(key, now);
+      wider.numbers.set(numbers.subarray(at, at + this.#width), offset);
+    });
+    return wider;
+  }
+
   /** Returns the offset of a key's numbers, adding the key if necessary. O(1). */
   offsetOf(key: string, now: number): number {
     if (now - this.#rotatedAt >= this.#keepMs) this.#rotate(now);

@@ -4,7 +4,8 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import type { LimitAlgorithm, RateRule } from './algorithm.js';
+import { checkCharge, type LimitAlgorithm, type RateRule } from './algorithm.js';
+import { withDebt, type DebtAlgorithm } from './debt.js';
 import { gcra } from './gcra.js';
 import { KeyedNumbers } from './keyed-numbers.js';
 import { resultOf, type RateLimitResult, type RateLimitState } from './result.js';
@@ -56,6 +57,8 @@ export class RateLimiter implements Policy {
   readonly #clock: Clock;
   #rule: RateRule;
   #algorithm: LimitAlgorithm;
+  /** The same as `#algorithm` from the first `charge` on. Until then, keys take no memory for debt. */
+  #debts: DebtAlgorithm | undefined;
   #keys: KeyedNumbers;
   /** The number of keys evicted before the last `setLimit`. */
   #evictedBefore = 0;
@@ -91,7 +94,9 @@ export class RateLimiter implements Policy {
     const { limit, windowMs, burst } = this.#rule;
     if (rule.limit === limit && rule.windowMs === windowMs && rule.burst === burst) return;
     const oldAlgorithm = this.#algorithm;
-    const algorithm = this.#createAlgorithm(rule);
+    const plain = this.#createAlgorithm(rule);
+    const debts = this.#debts && addDebt(plain, rule);
+    const algorithm = debts ?? plain;
     const keys = new KeyedNumbers(algorithm.width, algorithm.keepMs, this.#maxKeys);
     const now = this.#clock.now();
     this.#keys.forEach((key, numbers, at) => {
@@ -103,10 +108,13 @@ export class RateLimiter implements Policy {
         const offset = keys.offsetOf(key, now);
         algorithm.count(keys.numbers, offset, calls, time);
       }
+      const owed = this.#debts?.owed(numbers, at, now);
+      if (owed) chargeKey(debts!, keys, key, owed, now);
     });
     this.#evictedBefore += this.#keys.forgotten;
     this.#rule = rule;
     this.#algorithm = algorithm;
+    this.#debts = debts;
     this.#keys = keys;
   }
 
@@ -170,11 +178,25 @@ export class RateLimiter implements Policy {
     throw new RefusedError('rate-limited', 'the rate limit was exceeded', this.look(key, now).retryAfterMs);
   }
 
-  /** Refunds calls by counting a negative number, which only `gcra` supports. @internal */
-  refund(key: string, calls: number): void {
+  /**
+   * Counts a cost that is known only after the call, such as the tokens of an LLM's response. It is never refused. A
+   * key that is charged more than it has left goes into debt, which it pays off at `limit` calls per window. Until then
+   * its calls are refused.
+   *
+   * The first charge is O(keys), and adds two numbers to each key. Idle keys are then kept for as long as the largest
+   * debt took to pay off, up to `maxKeys`.
+   *
+   * @param calls - the cost. A negative cost gives calls back, for example if an estimate was too high
+   * @throws InvalidOptionError if `calls` is not a finite number
+   */
+  charge(key = '', calls = 1): void {
+    checkCharge(calls);
     const now = this.#clock.now();
-    const at = this.#keys.offsetOf(key, now);
-    this.#algorithm.count(this.#keys.numbers, at, -calls, now);
+    if (this.#debts === undefined) {
+      this.#algorithm = this.#debts = addDebt(this.#algorithm, this.#rule);
+      this.#keys = this.#keys.widen(this.#debts.width, now);
+    }
+    chargeKey(this.#debts, this.#keys, key, calls, now);
   }
 
   /** Remembers unused keys for at least this long from now on. @internal */
@@ -193,6 +215,17 @@ export class RateLimiter implements Policy {
     const problem = `a rate limiter has too many keys for maxKeys (${this.#maxKeys}), so limits may be reset early`;
     warn({ log: this.log }, 'store-full', `${problem}; raise maxKeys to twice the number of keys in a window`);
   }
+}
+
+function addDebt(algorithm: LimitAlgorithm, { limit, windowMs }: RateRule): DebtAlgorithm {
+  return withDebt(algorithm, () => algorithm.paceMs?.() ?? windowMs / limit);
+}
+
+/** Charges a key, and keeps it until its debt is paid, even if it is idle. */
+function chargeKey(algorithm: DebtAlgorithm, keys: KeyedNumbers, key: string, calls: number, now: number): void {
+  const at = keys.offsetOf(key, now);
+  algorithm.charge(keys.numbers, at, calls, now);
+  keys.keepFor(algorithm.resetMs(keys.numbers, at, now));
 }
 
 /** Extracts and validates `limit`, `windowMs` and `burst`. @throws InvalidOptionError */

@@ -46,7 +46,9 @@ export function slidingCounter(rule: RateRule): LimitAlgorithm {
     },
     count(state, offset, calls, now) {
       advance(state, offset, now);
-      state[offset + CURRENT]! += calls;
+      const current = state[offset + CURRENT]! + calls;
+      state[offset + CURRENT] = Math.max(0, current);
+      if (current < 0) state[offset + PREVIOUS] = Math.max(0, state[offset + PREVIOUS]! + current);
     },
     remaining,
     resetMs(state, offset, now) {

@@ -32,6 +32,7 @@ export function slidingLog(rule: RateRule): LimitAlgorithm {
       return tooMany <= 0 ? 0 : state[slotOf(state, offset, tooMany - 1)]! + windowMs - now;
     },
     count(state, offset, calls, now) {
+      if (calls < 0) state[offset + COUNT] = Math.max(0, state[offset + COUNT]! + Math.ceil(calls));
       for (let i = 0; i < calls; i++) state[slotOf(state, offset, state[offset + COUNT]!++)] = now;
     },
     remaining: (state, offset, now) => limit - dropExpired(state, offset, now),

@@ -333,6 +333,14 @@ describe("an app's rate limiters", () => {
   );
 
   it(
+    'a limiter with `allowDebt` is refused',
+    inCluster('a', async (cluster) => {
+      const a = await cluster.startAll();
+      expect(() => a.rateLimiter('orders', { ...rule, allowDebt: true })).toThrow('left out in an embedded app');
+    }),
+  );
+
+  it(
     'buckets stay within their memory quota, and are evicted once refilled',
     inCluster('a', async (cluster) => {
       const limiter = (await cluster.startAll({ maxBytes: 16 * 700 })).rateLimiter('orders', rule);

@@ -93,6 +93,45 @@ export function sharedLimitCases(make: LimiterFactory): void {
     expect(await countAllowed(times(20, () => other.allow('ann')))).toBe(10);
   });
 
+  /** The number of calls that a key must earn before its next call passes. */
+  const callsToWait = async (limiter: SharedRateLimiter, key: string) =>
+    Math.round((await limiter.consume(key)).retryAfterMs / 3_600_000);
+
+  it('keeps a debt beyond the limit through refusals, until it is given back or reset', async () => {
+    const [limiter, other] = [make({ limit: 10, allowDebt: true }), make({ limit: 10, allowDebt: true })];
+    await limiter.charge('debtor', 35);
+    expect([await callsToWait(other, 'debtor'), await callsToWait(limiter, 'debtor')]).toEqual([26, 26]);
+    await limiter.charge('debtor', 4);
+    expect(await callsToWait(limiter, 'debtor')).toBe(30);
+    await limiter.charge('debtor', -32);
+    expect(await limiter.look('debtor')).toMatchObject({ remaining: 3 });
+    for (let i = 0; i < 3; i++) await limiter.charge('debtor', Number.MAX_VALUE);
+    expect(await limiter.allow('debtor')).toBe(false);
+    await limiter.reset('debtor');
+    expect(await other.look('debtor')).toMatchObject({ remaining: 10 });
+  });
+
+  it('records every concurrent charge, among refused calls and other keys', async () => {
+    const members = times(3, () => make({ name: 'debts', allowDebt: true }));
+    await Promise.all([...'abc'].map((key) => members[0]!.allow(key, 10)));
+    await Promise.all(
+      times(90, (i) => {
+        const [member, key] = [members[i % 3]!, 'abc'[Math.floor(i / 30)]!];
+        return Promise.all([member.allow(key), member.charge(key, i), member.charge(`new ${key}`, 2)]);
+      }),
+    );
+    const fresh = make({ name: 'debts', allowDebt: true });
+    const waits = await Promise.all(['a', 'b', 'c', 'new a'].map((key) => callsToWait(fresh, key)));
+    expect(waits).toEqual([436, 1336, 2236, 51]);
+  });
+
+  it('refuses a key in debt, and cannot charge, in a limiter without `allowDebt`', async () => {
+    const [limiter, plain] = [make({ name: 'mixed', allowDebt: true }), make({ name: 'mixed' })];
+    await limiter.charge('ann', 35);
+    expect(await callsToWait(plain, 'ann')).toBe(1);
+    await expect(plain.charge('ann', 1)).rejects.toThrow('allowDebt is false; it must be true');
+  });
+
   it('keeps separate counts for limiters with different names or rules', async () => {
     for (const more of [{}, { name: 'a' }, { name: 'A' }, { limit: 11, burst: 10 }, { windowMs: 72_000_000 }])
       expect(await make(more).allow('ann', 10)).toBe(true);

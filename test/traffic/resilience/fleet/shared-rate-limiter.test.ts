@@ -45,6 +45,16 @@ describe('a shared limiter', () => {
     expect(await limiter.allow('b')).toBe(true);
   });
 
+  it("charges the member's share while Redis is down", async () => {
+    const fake = new FakeRedis();
+    const limiter = fake.make({ allowDebt: true });
+    fake.answer = () => Promise.reject(new Error('connection lost'));
+    for (const calls of [10, 6]) await limiter.charge('a', calls);
+    expect(await limiter.consume('a')).toMatchObject({ allowed: false, retryAfterMs: expect.closeTo(3250) });
+    await limiter.reset('a');
+    expect([await limiter.allow('a'), fake.asked]).toEqual([true, 1]);
+  });
+
   it('caches refusals, and does not query Redis for keys over their limit', async () => {
     const fake = new FakeRedis();
     const limiter = fake.make();
