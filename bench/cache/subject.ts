@@ -25,6 +25,7 @@ const keys = Array.from({ length: KEYS }, (_, i) => `session:${String(i * 97).pa
 
 /** Each factory imports only the library under test. */
 const factories: Readonly<Record<string, (ttlMs: number | undefined) => Promise<Subject>>> = {
+  default: (ttlMs) => ours(undefined, ttlMs),
   Sieve: (ttlMs) => ours('Sieve', ttlMs),
   Lru: (ttlMs) => ours('Lru', ttlMs),
   WTinyLfu: (ttlMs) => ours('WTinyLfu', ttlMs),
@@ -35,9 +36,9 @@ const factories: Readonly<Record<string, (ttlMs: number | undefined) => Promise<
   },
 };
 
-async function ours(policy: 'Sieve' | 'Lru' | 'WTinyLfu', ttlMs = Infinity): Promise<Subject> {
+async function ours(policy: 'Sieve' | 'Lru' | 'WTinyLfu' | undefined, ttlMs = Infinity): Promise<Subject> {
   const cache = await import('quorate/cache');
-  return new cache.Cache<string, string>({ maxEntries: ENTRIES, policy: cache[policy], ttlMs });
+  return new cache.Cache<string, string>({ maxEntries: ENTRIES, ...(policy && { policy: cache[policy] }), ttlMs });
 }
 
 /** Reads in an order that defeats CPU prefetching. */

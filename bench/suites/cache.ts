@@ -12,8 +12,9 @@ const program = new URL('../cache/subject.ts', import.meta.url);
 
 /** The first entry is the default policy, which is compared with the peer. */
 const SUBJECTS: readonly (readonly [suffix: string, subject: string, peer?: string])[] = [
-  ['', 'Sieve'],
+  ['', 'default'],
   ['', 'lru-cache', 'lru-cache'],
+  [' with Sieve', 'Sieve'],
   [' with Lru', 'Lru'],
   [' with WTinyLfu', 'WTinyLfu'],
   [' of a Map alone', 'Map'],

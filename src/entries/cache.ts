@@ -8,6 +8,7 @@ export { Cache } from '../traffic/cache/cache.js';
 export type {
   CacheOptions,
   CacheStatus,
+  EvictionReason,
   FetchOptions,
   LoadContext,
   Loader,

@@ -1,24 +1,21 @@
-/** The in-memory `Cache`, and its helper `SharedLoads`, which merges concurrent loads of a key. */
-import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { describeValue, InvalidOptionError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { ignoreRejection } from '../../base/core/callback-results.js';
-import { mayLoseTimers } from '../../base/core/system.js';
-import { checkSignal, Deadlines, deferred, watchTimeout, holdRequest } from '../../base/waiting/index.js';
+import { checkSignal, soon } from '../../base/waiting/index.js';
 import { CachedTime } from './cached-time.js';
+import { EvictionQueue } from './eviction-queue.js';
 import { Entry, type EvictionPolicy } from './entry.js';
 import {
   resolveOptions,
   type CacheOptions,
   type CacheStatus,
+  type EvictionReason,
   type FetchOptions,
-  type LoadContext,
-  type Loader,
   type SetOptions,
   type CacheSettings,
 } from './options.js';
+import { SharedLoads, type Load } from './shared-loads.js';
 
 /** The valid range for one value's TTL. A negative TTL means that the value has already expired. */
 export const TTL_RANGE = { min: -Infinity, max: Infinity, integer: false };
@@ -29,17 +26,23 @@ export const TTL_RANGE = { min: -Infinity, max: Infinity, integer: false };
  *
  * The contents are lost on restart. To share a cache between processes, use `FleetCache` from `quorate/cache/fleet`.
  *
- * O(1) per call. All loads share one timer, and entries have none: an expired entry stays in memory until its key is
+ * A hit is O(1), and an eviction by the default policy amortized O(log n). All loads share one timer, and entries have none: an expired entry stays in memory until its key is
  * requested or its space is needed. The cache's time does not advance within synchronous code.
  *
  * If `ttlMs` or `sizeOf` throws, `fetch` returns the value without caching it. Calls in one event loop turn may share a
  * reading of the clock.
  */
 export class Cache<Key, Value> {
+  /** Whether `staleWhileRevalidateMs` also applies to a "not found". @internal */
+  servesStaleNotFound = false;
   readonly #settings: CacheSettings<Key, Value>;
   readonly #options: CacheOptions<Key, Value>;
   readonly #time: CachedTime;
   readonly #entries = new Map<Key, Entry>();
+  /** The "not found" entries, oldest first. Empty unless `maxNotFound` limits them. */
+  readonly #notFound = new Set<Entry>();
+  /** `null` without `onEvict`. Each public call flushes it after its last change. */
+  readonly #evicted: EvictionQueue<Key, Value> | null;
   readonly #loads: SharedLoads<Key, Value> | null;
   readonly #report: Report<[key: Key]>;
   readonly #reportStoreError: Report<[key: Key]>;
@@ -54,16 +57,18 @@ export class Cache<Key, Value> {
   /** @throws InvalidOptionError */
   constructor(options: CacheOptions<Key, Value> = {}) {
     const settings = resolveOptions(options);
-    const { policy: Policy, random, clock, loadTimeoutMs: timeoutMs, maxLoads } = settings;
-    const { load } = options;
+    const { clock, loadTimeoutMs: timeoutMs, maxLoads } = settings;
+    const { load, onEvict } = options;
     this.#settings = settings;
     this.#options = options;
     this.#report = reporter(options, 'a cache could not load a value, and serves the old one');
     this.#reportStoreError = reporter(options, 'a cache could not keep a value that it loaded');
     this.#time = new CachedTime(clock);
-    this.#policy = new Policy(random);
-    const store = this.#storeLoaded.bind(this);
-    this.#loads = load === undefined ? null : new SharedLoads({ load, timeoutMs, maxLoads, clock, store });
+    this.#policy = settings.createPolicy();
+    this.#evicted =
+      onEvict === undefined ? null : new EvictionQueue(onEvict, reporter(options, "a cache's onEvict failed"));
+    const [store, discard] = [this.#storeLoaded.bind(this), this.#discardLoaded.bind(this)];
+    this.#loads = load === undefined ? null : new SharedLoads({ load, timeoutMs, maxLoads, clock, store, discard });
   }
 
   /** Returns the cached value of a key; `undefined` if it is missing or has expired. It never calls `load`. */
@@ -75,7 +80,24 @@ export class Cache<Key, Value> {
       return entry.value as Value | undefined;
     }
     this.#misses++;
+    if (entry !== undefined && this.#evicted !== null) this.#releaseExpired(entry);
     return undefined;
+  }
+
+  /** Whether `get` would return a value: false if it has expired, or for a "not found". It does not count as a use. */
+  has(key: Key): boolean {
+    const entry = this.#entries.get(key);
+    return entry?.value !== undefined && this.#staleMsOf(entry) < 0;
+  }
+
+  /**
+   * Returns the keys that have a value, in the order in which they were added. Expired values are included only while
+   * `fetch` may still return them. It does not count as a use, and later changes do not affect the result. O(n).
+   */
+  keys(): IterableIterator<Key> {
+    const keys: Key[] = [];
+    for (const [key, entry] of this.#entries) if (entry.value !== undefined && this.#isUsable(entry)) keys.push(key);
+    return keys.values();
   }
 
   /**
@@ -83,7 +105,8 @@ export class Cache<Key, Value> {
    *
    * Concurrent callers share one load. If it fails, they all get its error, and the next call loads again.
    *
-   * @throws any error that `load` throws; the signal's reason if it aborts
+   * @throws any error that `load` throws; the signal's reason if it aborts, unless it times out and `staleIfErrorMs`
+   * allows an expired value
    * @throws QuorateError with code `timeout` after `loadTimeoutMs`, or with code `overloaded` if `maxLoads` loads are
    * already running
    */
@@ -92,7 +115,8 @@ export class Cache<Key, Value> {
     const entry = this.#entries.get(key);
     const value = entry?.value as Value | undefined; // read now: a loader may modify the cache and this entry
     const staleMs = this.#staleMsOf(entry);
-    if (entry !== undefined && staleMs < this.#settings.staleWhileRevalidateMs) {
+    const maxStaleMs = value !== undefined || this.servesStaleNotFound ? this.#settings.staleWhileRevalidateMs : 0;
+    if (entry !== undefined && staleMs < maxStaleMs) {
       this.#hits++;
       if (staleMs >= 0) this.#staleHits++;
       this.#policy.touch(entry);
@@ -110,7 +134,8 @@ export class Cache<Key, Value> {
       return await this.#loads!.wait(load, signal);
     } catch (error) {
       const old = this.#entries.get(key); // look it up again: it may have been deleted meanwhile
-      if (old === undefined || signal?.aborted || this.#staleMsOf(old) >= this.#settings.staleIfErrorMs) throw error;
+      if (old === undefined || isCancelled(signal, old) || this.#staleMsOf(old) >= this.#settings.staleIfErrorMs)
+        throw error;
       this.#staleOnError++;
       this.#reportOnce(error, key, load);
       return old.value as Value | undefined;
@@ -125,7 +150,10 @@ export class Cache<Key, Value> {
   set(key: Key, value: Value | undefined, options?: SetOptions): void {
     const ttlMs = checkOptionKeys('set', options, 'ttlMs', this.#options)?.ttlMs;
     this.#loads?.invalidate(key);
-    this.#store(key, value, 0, ttlMs === undefined ? undefined : checkNumber('ttlMs', ttlMs, TTL_RANGE));
+    const isHeld = this.#evicted !== null && this.#entries.get(key)?.value === value;
+    const checkedTtlMs = ttlMs === undefined ? undefined : checkNumber('ttlMs', ttlMs, TTL_RANGE);
+    if (!this.#store(key, value, 0, checkedTtlMs) && !isHeld) this.#evicted?.add(value, key, 'discard');
+    this.#evicted?.flush();
   }
 
   /**
@@ -135,7 +163,8 @@ export class Cache<Key, Value> {
   delete(key: Key): boolean {
     this.#loads?.invalidate(key);
     const entry = this.#entries.get(key);
-    if (entry !== undefined) this.#remove(entry);
+    if (entry !== undefined) this.#remove(entry, 'delete');
+    this.#evicted?.flush();
     return entry !== undefined;
   }
 
@@ -147,9 +176,12 @@ export class Cache<Key, Value> {
   /** Removes all keys. */
   clear(): void {
     this.#loads?.invalidateAll();
+    if (this.#evicted !== null) for (const entry of this.#entries.values()) this.#release(entry, 'delete');
     this.#entries.clear();
+    this.#notFound.clear();
     this.#bytes = 0;
-    this.#policy = new this.#settings.policy(this.#settings.random);
+    this.#policy = this.#settings.createPolicy();
+    this.#evicted?.flush();
   }
 
   /** Returns the current size and the counters. */
@@ -172,6 +204,18 @@ export class Cache<Key, Value> {
   #staleMsOf(entry: Entry | undefined): number {
     if (entry === undefined) return Infinity;
     return entry.freshUntil === null ? -Infinity : this.#time.now() - entry.freshUntil;
+  }
+
+  /** Whether the entry is fresh, or within one of the stale periods. */
+  #isUsable(entry: Entry): boolean {
+    return this.#staleMsOf(entry) < Math.max(this.#settings.staleWhileRevalidateMs, this.#settings.staleIfErrorMs);
+  }
+
+  /** Removes an expired entry, unless `fetch` may still return it or a running load has it as `previous`. */
+  #releaseExpired(entry: Entry): void {
+    if (this.#isUsable(entry) || this.#loads?.has(entry.key as Key) === true) return;
+    this.#remove(entry, 'expire');
+    this.#evicted?.flush();
   }
 
   #joinLoad(key: Key, previous: Value | undefined): Load<Key, Value> {
@@ -204,34 +248,71 @@ export class Cache<Key, Value> {
   }
 
   /** Caches a loaded value. An error from `ttlMs` or `sizeOf` is reported, but does not fail the load. */
-  #storeLoaded(key: Key, value: Value | undefined, loadMs: number): void {
+  #storeLoaded(load: Load<Key, Value>, value: Value | undefined, loadMs: number): void {
+    const { key } = load;
+    const isHeld = this.#evicted !== null && this.#entries.get(key)?.value === value;
+    // The loader returned `previous`, but `onEvict` has released that value meanwhile.
+    if (this.#evicted !== null && !isHeld && value !== undefined && value === load.previous) return;
+    let isStored = false;
     try {
-      this.#store(key, value, loadMs);
+      isStored = this.#store(key, value, loadMs);
     } catch (error) {
       const outdated = this.#entries.get(key);
-      if (outdated !== undefined) this.#remove(outdated);
+      if (outdated !== undefined) this.#remove(outdated, 'set');
       this.#reportStoreError(error, key);
     }
+    if (!isStored && !isHeld) this.#discardLoaded(load, value);
+    this.#evicted?.flush();
   }
 
-  #store(key: Key, value: Value | undefined, loadMs: number, ttlMs = this.#ttlOf(value, key)): void {
-    const { maxBytes } = this.#settings;
+  /** Passes a loaded value that was not stored to `onEvict`, after the waiting callers have received it. */
+  #discardLoaded({ key, previous }: Load<Key, Value>, value: Value | undefined): void {
+    const evicted = this.#evicted;
+    if (evicted === null || value === undefined || value === previous) return;
+    if (value === this.#entries.get(key)?.value) return;
+    soon(this.#settings.clock, () => {
+      if (value !== this.#entries.get(key)?.value) evicted.add(value, key, 'discard');
+      evicted.flush();
+    });
+  }
+
+  /** Stores a value, and returns whether it fits. If not, the key's old value is removed. */
+  #store(key: Key, value: Value | undefined, loadMs: number, ttlMs = this.#ttlOf(value, key)): boolean {
+    const { maxBytes, maxNotFound } = this.#settings;
     const size = this.#sizeOf(value, key);
     const freshUntil = ttlMs === Infinity ? null : this.#time.now() + ttlMs;
     const existing = this.#entries.get(key);
-    if (size > maxBytes) return void (existing !== undefined && this.#remove(existing));
+    if (size > maxBytes) {
+      if (existing !== undefined) this.#remove(existing, 'set');
+      return false;
+    }
+    if (existing !== undefined && existing.value !== value) this.#release(existing, 'set');
     const entry = existing ?? this.#allocateEntry(key, size);
-    this.#bytes += size - entry.size;
+    const addedBytes = size - entry.size;
+    this.#bytes += addedBytes;
     entry.value = value;
     entry.size = size;
     entry.freshUntil = freshUntil;
     entry.loadMs = loadMs;
+    if (value === undefined && maxNotFound < Infinity) this.#notFound.add(entry);
     if (existing === undefined) {
       this.#entries.set(key, entry);
       this.#policy.add(entry);
     } else {
-      this.#policy.touch(entry);
+      if (this.#policy.touchReplaced) this.#policy.touchReplaced(entry, addedBytes);
+      else this.#policy.touch(entry);
       while (this.#bytes > maxBytes) this.#evict();
+    }
+    if (this.#notFound.size > maxNotFound) this.#trimNotFound();
+    return true;
+  }
+
+  /** Evicts the oldest eighth of the "not found" entries at once, because finding the start of a `Set` is not O(1). */
+  #trimNotFound(): void {
+    for (const entry of this.#notFound) {
+      if (this.#notFound.size <= (7 / 8) * this.#settings.maxNotFound) return;
+      this.#evictions++;
+      this.#remove(entry, 'evict');
     }
   }
 
@@ -265,19 +346,37 @@ export class Cache<Key, Value> {
   #evict(): Entry {
     this.#evictions++;
     const entry = this.#policy.evict();
-    this.#untrack(entry);
+    this.#untrack(entry, 'evict');
     return entry;
   }
 
-  #remove(entry: Entry): void {
+  #remove(entry: Entry, reason: EvictionReason): void {
     this.#policy.remove(entry);
-    this.#untrack(entry);
+    this.#untrack(entry, reason);
   }
 
-  #untrack(entry: Entry): void {
+  #untrack(entry: Entry, reason: EvictionReason): void {
     this.#entries.delete(entry.key as Key);
     this.#bytes -= entry.size;
+    this.#release(entry, reason);
   }
+
+  /** Records that an entry loses its value, or stops being a "not found". */
+  #release(entry: Entry, reason: EvictionReason): void {
+    if (entry.value === undefined) return void this.#notFound.delete(entry);
+    if (this.#evicted === null) return;
+    const hasExpired = reason !== 'delete' && this.#staleMsOf(entry) >= 0;
+    this.#evicted.add(entry.value as Value, entry.key as Key, hasExpired ? 'expire' : reason);
+  }
+}
+
+/**
+ * Whether a caller has given up, and so gets no expired entry. A caller that only ran out of time accepts an expired
+ * value, but an expired "not found" would hide the timeout.
+ */
+function isCancelled(signal: AbortSignal | undefined, old: Entry): boolean {
+  if (signal?.aborted !== true) return false;
+  return old.value === undefined || (signal.reason as Partial<Error> | null)?.name !== 'TimeoutError';
 }
 
 /**
@@ -286,191 +385,4 @@ export class Cache<Key, Value> {
  */
 function shouldRefreshEarly(remainingMs: number, loadMs: number, eagerness: number, random: () => number): boolean {
   return -loadMs * eagerness * Math.log(random()) >= remainingMs;
-}
-
-/** One load of a key, shared by all waiting callers. It is also the context passed to the loader. */
-class Load<Key, Value> implements LoadContext {
-  readonly key: Key;
-  readonly previous: Value | undefined;
-  readonly startedAt: number;
-  readonly result = deferred<Value | undefined>();
-  /**
-   * On Cloudflare Workers, the HTTP request that started the load is kept alive until this is called, because other
-   * requests may be waiting for the load.
-   */
-  readonly releaseRequest = holdRequest();
-  /** The number of callers waiting for the result. */
-  waiters = 0;
-  /** Whether its failure was reported. */
-  isReported = false;
-  #controller: AbortController | null = null;
-  #aborted: { readonly reason: unknown } | null = null;
-
-  constructor(key: Key, previous: Value | undefined, startedAt: number) {
-    this.key = key;
-    this.previous = previous;
-    this.startedAt = startedAt;
-  }
-
-  /** The loader's abort signal. It is created lazily, because many loaders never use it. */
-  get signal(): AbortSignal {
-    if (this.#controller === null) {
-      this.#controller = new AbortController();
-      if (this.#aborted !== null) this.#controller.abort(this.#aborted.reason);
-    }
-    return this.#controller.signal;
-  }
-
-  abort(reason: unknown): void {
-    this.#aborted = { reason };
-    this.#controller?.abort(reason);
-  }
-}
-
-/** Options of {@link SharedLoads}. */
-interface SharedLoadsOptions<Key, Value> {
-  readonly load: Loader<Key, Value>;
-  readonly timeoutMs: number;
-  readonly maxLoads: number;
-  readonly clock: Clock;
-  /** Caches a loaded value. Not called if the key was deleted or set during the load. */
-  readonly store: (key: Key, value: Value | undefined, tookMs: number) => void;
-}
-
-/**
- * Coalesces concurrent loads of the same key. A load is aborted when its last caller cancels, and the next caller
- * starts a new load.
- */
-class SharedLoads<Key, Value> {
-  /** The number of loads started. */
-  started = 0;
-  /** The number of loads that failed or timed out. */
-  failed = 0;
-  readonly #options: SharedLoadsOptions<Key, Value>;
-  /** The load that new callers join, for each key. */
-  readonly #current = new Map<Key, Load<Key, Value>>();
-  /** All running loads, including invalidated loads. */
-  readonly #inFlight = new Set<Load<Key, Value>>();
-  readonly #deadlines: Deadlines<Load<Key, Value>>;
-
-  constructor(options: SharedLoadsOptions<Key, Value>) {
-    this.#options = options;
-    this.#deadlines = new Deadlines({
-      clock: options.clock,
-      count: () => this.#inFlight.size,
-      isOpen: (load) => this.#inFlight.has(load),
-      expire: (load) => this.#timeOut(load),
-    });
-  }
-
-  /** The number of running loads. */
-  get size(): number {
-    return this.#inFlight.size;
-  }
-
-  /** Whether the key has a running load that a new caller would join. */
-  has(key: Key): boolean {
-    this.#timeOutOverdue();
-    return this.#current.has(key);
-  }
-
-  /** Joins the key's running load, or starts one. @throws OverloadedError */
-  join(key: Key, previous: Value | undefined): Load<Key, Value> {
-    this.#timeOutOverdue();
-    const load = this.#current.get(key) ?? this.#begin(key, previous);
-    load.waiters++;
-    return load;
-  }
-
-  /** Waits for a joined load, and keeps the process alive. @throws the load's error, or the signal's reason */
-  wait(load: Load<Key, Value>, signal: AbortSignal | undefined): Promise<Value | undefined> {
-    return new Promise((resolve, reject) => {
-      const leave = (reason: unknown): void => {
-        reject(reason);
-        if (--load.waiters === 0 && this.#end(load)) load.abort(reason);
-      };
-      const { clock } = this.#options;
-      const timeoutMs = mayLoseTimers() ? this.#remainingMs(load) : Infinity;
-      let unwatch: Cancel = () => {};
-      const fail = (error: unknown): void =>
-        isOwnTimeout(error, signal) ? resolve(rejectWithCallerStack(error)) : reject(error);
-      load.result.promise.then(resolve, fail).finally(() => unwatch());
-      if (signal?.aborted === true) leave(signal.reason); // the loader itself aborted the signal
-      else unwatch = watchTimeout({ clock, timeoutMs, signal }, () => reject(this.#timeOut(load)), leave);
-    });
-  }
-
-  /** Marks the key's running load as stale. Its waiters still get the result, but the result is not cached. */
-  invalidate(key: Key): void {
-    this.#current.delete(key);
-  }
-
-  /** Marks all running loads as stale. */
-  invalidateAll(): void {
-    this.#current.clear();
-  }
-
-  #begin(key: Key, previous: Value | undefined): Load<Key, Value> {
-    const { clock, maxLoads, timeoutMs } = this.#options;
-    if (this.#inFlight.size >= maxLoads) throw new OverloadedError('the number of running loads', maxLoads);
-    const load = new Load(key, previous, clock.now());
-    this.started++;
-    this.#current.set(key, load);
-    this.#inFlight.add(load);
-    this.#deadlines.add(load, load.startedAt + timeoutMs);
-    void this.#run(load);
-    return load;
-  }
-
-  async #run(load: Load<Key, Value>): Promise<void> {
-    const { load: loader, store, clock } = this.#options;
-    const { key, startedAt } = load;
-    try {
-      const value = await loader(key, load, load.previous);
-      if (!this.#inFlight.has(load)) return;
-      if (this.#current.get(key) === load) store(key, value, clock.now() - startedAt);
-      this.#end(load);
-      load.result.resolve(value);
-    } catch (error) {
-      this.#fail(load, error);
-    }
-  }
-
-  #remainingMs(load: Load<Key, Value>): number {
-    return load.startedAt + this.#options.timeoutMs - this.#options.clock.now();
-  }
-
-  /**
-   * Times out overdue loads on platforms that may discard timers. Otherwise such a load would block its key, and count
-   * towards `maxLoads`, forever.
-   */
-  #timeOutOverdue(): void {
-    if (!mayLoseTimers()) return;
-    for (const load of this.#inFlight) {
-      if (this.#remainingMs(load) > 0) return;
-      this.#timeOut(load);
-    }
-  }
-
-  #timeOut(load: Load<Key, Value>): TimeoutError {
-    const error = new TimeoutError(`the load of ${describeValue(load.key)}`, this.#options.timeoutMs);
-    if (!this.#inFlight.has(load)) return error;
-    this.#fail(load, error);
-    load.abort(error);
-    return error;
-  }
-
-  #fail(load: Load<Key, Value>, error: unknown): void {
-    if (!this.#end(load)) return;
-    this.failed++;
-    load.result.reject(error);
-  }
-
-  /** Unregisters a load, and returns whether it was still running. */
-  #end(load: Load<Key, Value>): boolean {
-    if (this.#current.get(load.key) === load) this.#current.delete(load.key);
-    this.#deadlines.delete(load);
-    load.releaseRequest();
-    return this.#inFlight.delete(load);
-  }
 }

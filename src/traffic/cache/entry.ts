@@ -30,6 +30,8 @@ export interface EvictionPolicy {
   add(entry: Entry): void;
   /** Called when an entry is read or replaced. */
   touch(entry: Entry): void;
+  /** Called instead of `touch` when an entry is replaced, with the change of its size. @internal */
+  touchReplaced?(entry: Entry, addedBytes: number): void;
   /** Called when an entry is deleted or has expired. */
   remove(entry: Entry): void;
   /**

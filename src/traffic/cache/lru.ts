@@ -2,7 +2,7 @@ import { EntryList, type Entry, type EvictionPolicy } from './entry.js';
 
 /**
  * Evicts the least recently used entry. Use it if a key is usually either read again soon, or never read again.
- * Otherwise {@link Sieve} has more hits.
+ * Otherwise the default policy usually has more hits.
  */
 export class Lru implements EvictionPolicy {
   readonly #entries = new EntryList();

@@ -3,13 +3,14 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { LogOptions } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
-import type { EvictionPolicyClass } from './entry.js';
-import { Sieve } from './sieve.js';
+import type { EvictionPolicy, EvictionPolicyClass } from './entry.js';
+import { GuardedSieve } from './guarded-sieve.js';
 
 /** The second argument of a `load` function. */
 export interface LoadContext {
   /**
    * A signal that aborts when all waiting callers have cancelled, or when the load takes longer than `loadTimeoutMs`.
+   * If a load never reads this property, its result is cached even after all callers have cancelled.
    */
   readonly signal: AbortSignal;
 }
@@ -25,6 +26,18 @@ export type Loader<Key, Value> = (
   previous: Value | undefined,
 ) => Value | undefined | PromiseLike<Value | undefined>;
 
+/**
+ * Why `onEvict` is called for a value:
+ *
+ * - `evict`: the cache was full.
+ * - `set`: `set` or a load replaced the value.
+ * - `expire`: the value had expired when it was evicted, replaced, or found by `get`.
+ * - `delete`: `delete` or `clear` removed the value.
+ * - `discard`: the value was never stored, for example because it exceeds `maxBytes`, or its key was deleted during
+ *   the load. Callers that wait for that load get the value first.
+ */
+export type EvictionReason = 'evict' | 'set' | 'expire' | 'delete' | 'discard';
+
 /** Options of {@link Cache}. */
 export interface CacheOptions<Key, Value> extends LogOptions {
   /**
@@ -35,6 +48,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   readonly maxEntries?: number;
   /**
    * The maximum total size of all values in bytes, as measured by `sizeOf`. A value above this size is not cached.
+   * Unless `maxEntries` is set, it also limits the keys that were not found: to one per 256 bytes, but at least 1,000.
    *
    * @defaultValue no limit
    */
@@ -49,9 +63,20 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   /**
    * The eviction policy: `Sieve`, `Lru`, `WTinyLfu`, or a custom class.
    *
-   * @defaultValue `Sieve`: on most workloads it has more hits than LRU, and uses less CPU time
+   * @defaultValue SIEVE with a fallback to LRU: it has more hits than LRU if some keys stay popular, and otherwise at
+   * most about 3 % more misses. It remembers some evicted keys, up to half as many as there are entries
    */
   readonly policy?: EvictionPolicyClass;
+  /**
+   * Called once for each value that leaves the cache, or that was given to the cache but not stored. Use it to release
+   * a resource, such as a file handle. It is not called for a "not found", or if a value replaces itself.
+   *
+   * It runs after the change is complete, so it may use the cache. If it throws or rejects, the error goes to
+   * `onError`. An expired value leaves when `get` finds it past its stale periods, or when it is replaced or evicted.
+   *
+   * @defaultValue none
+   */
+  readonly onEvict?: (value: Value, key: Key, reason: EvictionReason) => unknown;
   /**
    * How long a value is fresh, in milliseconds: a number, or a function of value and key. A negative result says that
    * the value has expired already.
@@ -77,12 +102,14 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   readonly mayExist?: (key: Key) => boolean;
   /**
    * For this many milliseconds after a value expires, `fetch` returns it at once and reloads it in the background.
+   * It does not apply to a "not found".
    *
    * @defaultValue 0: `fetch` waits for the new value
    */
   readonly staleWhileRevalidateMs?: number;
   /**
-   * For this many milliseconds after a value expires, `fetch` returns it if the load fails.
+   * For this many milliseconds after a value expires, `fetch` returns it if the load fails, or if the caller's signal
+   * aborts with a `TimeoutError`, as that of `AbortSignal.timeout` does.
    *
    * @defaultValue 0: `fetch` throws the error of the load
    */
@@ -105,7 +132,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   readonly maxLoads?: number;
   /**
    * Called when a load fails and callers get an expired value instead. Also called when `ttlMs` or `sizeOf` fails for a
-   * loaded value; callers then get the value, but it is not cached.
+   * loaded value; callers then get the value, but it is not cached. Also called when `onEvict` fails.
    *
    * @defaultValue none: the errors go to `log`
    */
@@ -116,7 +143,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   readonly random?: () => number;
 }
 
-/** The names of all cache options, for detecting unknown ones. */
+/** The names of the options that `Cache` and `FleetCache` share, for detecting unknown ones. */
 export const CACHE_KEYS = `maxEntries maxBytes sizeOf policy ttlMs notFoundTtlMs load mayExist staleWhileRevalidateMs
   staleIfErrorMs earlyRefresh loadTimeoutMs maxLoads onError log clock random`;
 
@@ -164,19 +191,25 @@ export interface CacheStatus {
  * deletes needs twice the capacity.
  */
 const MAX_ENTRIES = 2 ** 23;
+/** The memory that a "not found" takes: its entry, and a short key. */
+const NOT_FOUND_BYTES = 256;
 const DURATION = { min: 0, max: Infinity, integer: false };
 
 /** The validated cache options, with defaults applied. */
 export type CacheSettings<K, V> = Required<
-  Omit<CacheOptions<K, V>, 'load' | 'mayExist' | 'onError' | 'log' | 'sizeOf'>
->;
+  Omit<CacheOptions<K, V>, 'load' | 'mayExist' | 'onError' | 'onEvict' | 'log' | 'sizeOf' | 'policy'>
+> & {
+  /** The maximum number of "not found" entries. Each counts as one byte, so `maxBytes` would allow far too many. */
+  readonly maxNotFound: number;
+  readonly createPolicy: () => EvictionPolicy;
+};
 
 /** Validates the cache options, and applies the defaults. @throws InvalidOptionError */
 export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): CacheSettings<Key, Value> {
-  const { maxBytes, sizeOf, ttlMs = Infinity, policy = Sieve } = checkOptions('options', options);
-  checkOptionKeys('Cache', options, CACHE_KEYS);
+  const { maxBytes, sizeOf, ttlMs = Infinity, policy: Policy } = checkOptions('options', options);
+  checkOptionKeys('Cache', options, `${CACHE_KEYS} onEvict`);
   const { random = systemRandom, loadTimeoutMs = 30_000, maxLoads = 4096 } = options;
-  for (const name of ['sizeOf', 'load', 'mayExist', 'onError', 'policy', 'random'] as const) {
+  for (const name of ['sizeOf', 'load', 'mayExist', 'onError', 'onEvict', 'policy', 'random'] as const) {
     if (options[name] !== undefined) checkFunction(name, options[name] as () => unknown);
   }
   const allowed = 'a function that returns the bytes of a value, since maxBytes is set';
@@ -185,9 +218,13 @@ export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): C
   const { notFoundTtlMs = typeof ttlMs === 'number' ? Math.min(ttlMs, 5000) : 5000 } = options;
   const duration = (name: 'staleWhileRevalidateMs' | 'staleIfErrorMs' | 'earlyRefresh'): number =>
     checkNumber(name, options[name] ?? 0, DURATION);
-  return {
+  const limits = {
     maxEntries: checkNumber('maxEntries', maxEntries, { min: 1, max: MAX_ENTRIES }),
     maxBytes: maxBytes === undefined ? Infinity : checkNumber('maxBytes', maxBytes, { min: 1 }),
+  };
+  return {
+    ...limits,
+    maxNotFound: options.maxEntries === undefined ? Math.max(1000, limits.maxBytes / NOT_FOUND_BYTES) : Infinity,
     ttlMs: typeof ttlMs === 'function' ? ttlMs : checkNumber('ttlMs', ttlMs, DURATION),
     notFoundTtlMs: checkNumber('notFoundTtlMs', notFoundTtlMs, DURATION),
     staleWhileRevalidateMs: duration('staleWhileRevalidateMs'),
@@ -196,7 +233,7 @@ export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): C
     loadTimeoutMs: checkNumber('loadTimeoutMs', loadTimeoutMs, { min: 1, integer: false }),
     maxLoads: checkNumber('maxLoads', maxLoads, { min: 1 }),
     clock: checkClock(options.clock),
-    policy,
+    createPolicy: () => (Policy === undefined ? new GuardedSieve(limits) : new Policy(random)),
     random,
   };
 }

@@ -213,6 +213,15 @@ export const ACCEPTED: readonly Accepted[] = [
   },
   {
     reason: 'internal or wording',
+    change: "A `FleetCache` limits its wait for a silent member itself, instead of shortening the request's timeout.",
+    tests: ['TimeoutError: a delete had no answer within 1 ms', 'Error: unreachable'].map((error) => ({
+      file: 'traffic/cache/fleet-invalidator.test.ts',
+      name: `the invalidator shortens a member's timeout only after a timeout (${error})`,
+      failsWith: "to have been called with [ 'b', null,",
+    })),
+  },
+  {
+    reason: 'internal or wording',
     change: 'One patient attempt to connect replaces the learned connect timeout and its probe.',
     tests: [
       {

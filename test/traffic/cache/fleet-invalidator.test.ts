@@ -1,13 +1,19 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { TimeoutError } from '../../../src/base/core/errors.js';
+import { OverloadedError, QuorateError, TimeoutError } from '../../../src/base/core/errors.js';
 import { Invalidator } from '../../../src/traffic/cache/fleet/invalidator.js';
 
 function open() {
   const tell = vi.fn(async (_member: string, _keys: readonly string[] | null) => {});
-  const deletes = new Invalidator({ clock: new VirtualClock(), random: undefined, sendDelete: tell, onError() {} });
+  const [clock, errors] = [new VirtualClock(), [] as unknown[]];
+  const deletes = new Invalidator({
+    clock,
+    random: undefined,
+    sendDelete: tell,
+    onError: (error) => errors.push(error),
+  });
   deletes.setMembers(['b']);
-  return { deletes, tell, sentKeys: () => tell.mock.calls.map(([, keys]) => keys) };
+  return { deletes, tell, clock, errors, sentKeys: () => tell.mock.calls.map(([, keys]) => keys) };
 }
 
 it('the invalidator sends a rejoining member the `clear` that the member missed', () => {
@@ -65,15 +71,71 @@ it('the invalidator resends a delete that failed after its member left, when the
 });
 
 it.each([
-  [new TimeoutError('a delete', 1), 50],
-  [new Error('unreachable'), undefined],
-])("the invalidator shortens a member's timeout only after a timeout (%s)", async (error, timeoutMs) => {
+  [new TimeoutError('a delete', 1), true],
+  [new Error('unreachable'), false],
+])(
+  'the invalidator waits only 50 ms for a member after a timeout, but not after other errors (%s)',
+  async (error, isShort) => {
+    const { deletes, tell, clock } = open();
+    tell.mockRejectedValueOnce(error).mockReturnValue(new Promise(() => {}));
+    await deletes.sendDelete('b', null);
+    deletes.setMembers(['b', 'c']);
+    const ended = vi.fn();
+    void deletes.sendDelete('b', null).then(ended);
+    await clock.run(51);
+    expect(ended).toHaveBeenCalledTimes(isShort ? 1 : 0);
+  },
+);
+
+it('the invalidator waits fully again for a distant member whose answer came after 50 ms', async () => {
+  const { deletes, tell, clock } = open();
+  tell.mockRejectedValueOnce(new TimeoutError('a delete', 1));
+  tell.mockImplementation(() => new Promise((resolve) => clock.after(200, resolve)));
+  await deletes.sendDelete('b', ['x']);
+  await clock.run(3000);
+  expect([deletes.behind, deletes.isConfirmed]).toEqual([[], true]);
+});
+
+it('the invalidator has one request in flight for each member, and merges the deletes made meanwhile', async () => {
+  const { deletes, tell, clock, sentKeys } = open();
+  tell.mockImplementation(() => new Promise((resolve) => clock.after(10, resolve)));
+  const ended: string[] = [];
+  for (const key of 'xyzy') void deletes.sendDelete('b', [key]).then(() => ended.push(key));
+  expect(sentKeys()).toEqual([['x']]);
+  await clock.run(15);
+  expect([sentKeys(), ended]).toEqual([[['x'], ['y', 'z']], ['x']]);
+  await clock.run(10);
+  expect(ended).toEqual([...'xyzy']);
+});
+
+it('the invalidator repeats an `overloaded` request while its caller waits, and gives up after two seconds', async () => {
+  const { deletes, tell, clock } = open();
+  tell.mockRejectedValue(new OverloadedError('pending requests', 1));
+  const ended = vi.fn();
+  void deletes.sendDelete('b', ['x']).then(ended);
+  await clock.run(1900);
+  expect([ended.mock.calls, deletes.behind]).toEqual([[], []]);
+  await clock.run(200);
+  expect([ended.mock.calls.length, deletes.behind]).toEqual([1, ['b']]);
+});
+
+it('the invalidator splits a request that is too large, and clears the member if one key is too large', async () => {
   const { deletes, tell } = open();
-  tell.mockRejectedValueOnce(error);
-  await deletes.sendDelete('b', null);
-  deletes.setMembers(['b', 'c']);
-  await deletes.sendDelete('b', null);
-  expect(tell).toHaveBeenLastCalledWith('b', null, timeoutMs);
+  const delivered: unknown[] = [];
+  tell.mockImplementation(async (_member, keys) => {
+    if (keys !== null && keys.join('').length > 2) throw new QuorateError('too-large', 'too large');
+    delivered.push(keys);
+  });
+  await deletes.sendDelete('b', [...'vwxyz']);
+  await deletes.sendDelete('b', ['long']);
+  expect(delivered).toEqual([['v', 'w'], ['x', 'y'], ['z'], null]);
+});
+
+it('the invalidator sends a delete to a named peer that is not listed, and reports its failure', async () => {
+  const { deletes, tell, errors } = open();
+  tell.mockRejectedValueOnce('unreachable');
+  await deletes.sendDelete('former', ['x']);
+  expect([tell.mock.calls, errors]).toEqual([[['former', ['x']]], ['unreachable']]);
 });
 
 it.each(['before', 'after'])('the invalidator does not retry a delete that fails %s it is closed', async (when) => {

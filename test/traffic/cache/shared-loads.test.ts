@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import type { LoadContext } from 'quorate/cache';
 import { setUp } from './set-up.js';
 
 // Each test in this file covers a common cache bug.
@@ -76,4 +77,49 @@ it('a shared load that times out after one caller aborted causes no unhandled re
   controller.abort('gone');
   clock.advance(100);
   expect(await results).toMatchObject([{ reason: 'gone' }, { reason: { code: 'timeout' } }]);
+});
+
+describe('a load that all callers have left', () => {
+  function setUpAbandoned() {
+    const loads: { context: LoadContext; resolve(value: string): void }[] = [];
+    const { cache, clock } = setUp({
+      load: (_, context) => new Promise((resolve) => loads.push({ context, resolve })),
+    });
+    const abandon = (): void => {
+      const caller = new AbortController();
+      cache.fetch('a', { signal: caller.signal }).catch(() => {});
+      caller.abort('gone');
+    };
+    const finish = async (index: number, value: string): Promise<string | undefined> => {
+      loads[index]!.resolve(value);
+      await clock.run(0);
+      return cache.get('a');
+    };
+    abandon();
+    return { cache, clock, loads, abandon, finish };
+  }
+
+  it('is cached if it never read its signal, even if later loads were abandoned too', async () => {
+    const { cache, abandon, finish } = setUpAbandoned();
+    abandon();
+    expect([cache.status().loading, await finish(0, 'A')]).toEqual([0, 'A']);
+  });
+
+  it('does not overwrite the result of a later load', async () => {
+    const { cache, finish } = setUpAbandoned();
+    void cache.fetch('a');
+    expect([await finish(1, 'new'), await finish(0, 'old')]).toEqual(['new', 'new']);
+  });
+
+  it.each<[string, (scene: ReturnType<typeof setUpAbandoned>) => unknown]>([
+    ['it reads its signal', ({ loads }) => loads[0]!.context.signal],
+    ['its key is deleted', ({ cache }) => cache.delete('a')],
+    ['its key is deleted and abandoned again', ({ cache, abandon }) => (cache.delete('a'), abandon())],
+    ['the cache is cleared', ({ cache }) => cache.clear()],
+    ['`loadTimeoutMs` has passed', ({ clock }) => clock.advance(30_000)],
+  ])('is not cached after %s', async (_, act) => {
+    const scene = setUpAbandoned();
+    act(scene);
+    expect(await scene.finish(0, 'old')).toBeUndefined();
+  });
 });

@@ -3,6 +3,7 @@ import { Cache } from 'quorate/cache';
 import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { ids, keyOwnedBy, setUp } from './fleet-fixtures.js';
+import { setUp as setUpCache } from './set-up.js';
 
 beforeEach(resetWarnings);
 
@@ -78,6 +79,18 @@ describe('FleetCache delete delivery', () => {
     expect(await d.fetch(key)).toBe('new');
   });
 
+  it('delivers 6,000 concurrent deletes before they resolve, and keeps the other keys', async () => {
+    const { a, b, source, errors, clock } = setUp();
+    const changed = Array.from({ length: 6000 }, (_, i) => `changed:${i}`);
+    const watched = [...changed.slice(-50), keyOwnedBy('b')];
+    await Promise.all(watched.map((key) => b.fetch(key)));
+    source.value = 'new';
+    await Promise.all(changed.map((key) => a.delete(key)));
+    expect(await Promise.all(watched.map((key) => b.fetch(key)))).toEqual([...Array<string>(50).fill('new'), 'old']);
+    await clock.run(5000);
+    expect([await b.fetch(keyOwnedBy('b')), errors]).toEqual(['old', []]);
+  });
+
   it.each(['42', 42])('deleting the number 42 invalidates the key %j', async (key) => {
     catchWarnings();
     const { a, b, c, source } = setUp();
@@ -128,5 +141,64 @@ describe('a cache', () => {
     expect(Array.from({ length: 200 }, () => cache.get('a'))).not.toContain(undefined);
     await Promise.resolve();
     expect(cache.get('a')).toBeUndefined();
+  });
+});
+
+describe('a caller whose signal times out', () => {
+  async function timeOut(value: string | undefined, ageMs: number): Promise<unknown> {
+    const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100, onError() {} });
+    await fill('a', value);
+    clock.advance(ageMs);
+    const caller = new AbortController();
+    const fetched = cache.fetch('a', { signal: caller.signal });
+    caller.abort(new DOMException('late', 'TimeoutError'));
+    return fetched;
+  }
+
+  it('gets the expired value only within `staleIfErrorMs`', async () => {
+    expect(await timeOut('old', 109)).toBe('old');
+    await expect(timeOut('old', 110)).rejects.toThrow('late');
+  });
+
+  it('gets the timeout instead of an expired "not found"', async () => {
+    await expect(timeOut(undefined, 20)).rejects.toThrow('late');
+  });
+});
+
+describe('a "not found"', () => {
+  it('is not extended by `staleWhileRevalidateMs`', async () => {
+    const { cache, clock, loads, fill } = setUpCache({ staleWhileRevalidateMs: 3_600_000 });
+    await fill('a', undefined);
+    clock.advance(5000);
+    const fetched = cache.fetch('a');
+    loads[0]!.resolve('created');
+    expect(await fetched).toBe('created');
+  });
+
+  it("from a key's owner is returned at once while a member asks again", async () => {
+    const { a, clock, source } = setUp();
+    source.value = undefined;
+    await a.fetch(keyOwnedBy('b'));
+    clock.advance(1500);
+    await a.fetch(keyOwnedBy('b'));
+    expect(a.status().hot.staleHits).toBe(1);
+  });
+
+  it.each([
+    [{ maxBytes: 512_000 }, 2000],
+    [{ maxBytes: 50_000 }, 1000],
+    [{ maxBytes: 50_000, maxEntries: 4000 }, 3999],
+  ])('is limited in number by %o, while expired values stay for `previous`', (limits, most) => {
+    const { cache, clock, loads } = setUpCache({ ...limits, sizeOf: () => 1, ttlMs: 10 });
+    cache.set('real', undefined);
+    cache.set('real', 'value');
+    clock.advance(10);
+    let peak = 0;
+    for (let i = 0; i < 3999; i++) {
+      cache.set(`missing:${i}`, undefined);
+      peak = Math.max(peak, cache.status().entries - 1);
+    }
+    void cache.fetch('real');
+    expect([peak, loads[0]!.previous]).toEqual([most, 'value']);
   });
 });

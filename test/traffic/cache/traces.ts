@@ -26,3 +26,29 @@ export function oneTimersTrace(): readonly number[] {
 export function loopTrace(length = 200_000, keys = 101): readonly number[] {
   return Array.from({ length }, (_, i) => i % keys);
 }
+
+/** `online` clients poll in nearly fixed turns. Each leaves after `polls` requests, and a new client takes its place. */
+export function sessionsTrace(length = 200_000, online = 900, polls = 5): readonly number[] {
+  const random = seededRandom(1);
+  const counts = Array.from({ length: online }, (_, slot) => slot % polls);
+  return Array.from({ length }, (_, i) => {
+    const slot = (i + Math.floor((random() * online) / 5)) % online;
+    return slot + online * Math.floor(counts[slot]!++ / polls);
+  });
+}
+
+/** A Zipf trace in which the newest keys are the most popular. A new key appears every `period` requests. */
+export function latestTrace(length = 200_000, keys = 10_000, period = 20): readonly number[] {
+  return zipfTrace(length, keys).map((age, i) => Math.floor(i / period) - age);
+}
+
+/** Uniform requests for `width` consecutive keys, which advance by one every `period` requests. */
+export function windowTrace(length = 200_000, width = 800, period = 10): readonly number[] {
+  const random = seededRandom(1);
+  return Array.from({ length }, (_, i) => Math.floor(i / period + random() * width));
+}
+
+/** Each key is requested twice, with `distance` new keys in between. */
+export function twiceTrace(length: number, distance: number): readonly number[] {
+  return Array.from({ length }, (_, i) => (i >> 1) - (i % 2) * distance);
+}

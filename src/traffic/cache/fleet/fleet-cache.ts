@@ -34,8 +34,12 @@ import {
 import { HotCache, type OwnerResponse } from './hot-cache.js';
 import { Invalidator } from './invalidator.js';
 
-/** Options of {@link FleetCache}. The options of `Cache` apply to the keys that this member owns. */
-export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Value>, 'load' | 'onError'>, ReportOptions {
+/**
+ * Options of {@link FleetCache}. The options of `Cache` apply to the keys that this member owns. There is no `onEvict`,
+ * because values are plain data, of which several members hold copies.
+ */
+export interface FleetCacheOptions<Value>
+  extends Omit<CacheOptions<string, Value>, 'load' | 'onError' | 'onEvict'>, ReportOptions {
   /** Loads the value of a key. The value must be plain data that the transport can send, and may contain dates. */
   readonly load: Loader<string, Value>;
   /** Connects this member with the others. It stays open when the cache is closed. */
@@ -175,8 +179,7 @@ export class FleetCache<Value> implements AsyncDisposable {
       random: options.random,
       onError,
       onSettled: () => this.#waits.wake(),
-      sendDelete: (member, keys, maxMs = Infinity) =>
-        this.#requests.request(member, { type: 'forget', keys }, { timeoutMs: Math.min(timeoutMs, maxMs) }),
+      sendDelete: (member, keys) => this.#requests.request(member, { type: 'forget', keys }),
     });
     const onChange = (peers: readonly NodeId[]): void => {
       this.#invalidator.setMembers(peers);
@@ -212,9 +215,9 @@ export class FleetCache<Value> implements AsyncDisposable {
   /**
    * Removes a key from every member. Call it after the source data has changed. Resolves when all reachable members
    * have removed the key. Unreachable members are retried at least once a second. A member that is not listed gets the
-   * delete when it is listed again.
+   * delete when it is listed again. Concurrent deletes share requests.
    *
-   * A silent member delays a delete by `ownerTimeoutMs`, and later ones by 50 ms until it responds again.
+   * A silent member delays a delete by `ownerTimeoutMs`, and later ones by 50 to 100 ms until it responds again.
    * If `members` is a source, deletes wait up to `ownerTimeoutMs` for its first list.
    */
   async delete(key: string): Promise<void> {
@@ -224,10 +227,10 @@ export class FleetCache<Value> implements AsyncDisposable {
   async #deleteEverywhere(key: string): Promise<void> {
     const owner = this.#ownerOf(key);
     const stringKey = String(key); // members reject a whole request if one of its keys is a number
-    const keys = new Set([stringKey]);
+    const keys = [stringKey];
     // Delete at the owner first. Otherwise another member could fetch the old value from it and cache it again.
     if (owner !== this.#id) await this.#invalidator.sendDelete(owner, keys);
-    this.#deleteLocal([stringKey]);
+    this.#deleteLocal(keys);
     this.#invalidator.record(stringKey);
     const others = this.#ring.nodes.filter((id) => id !== owner && id !== this.#id);
     await Promise.all(others.map((id) => this.#invalidator.sendDelete(id, keys)));

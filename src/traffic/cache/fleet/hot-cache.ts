@@ -41,7 +41,7 @@ export class HotCache<Value> {
   readonly #clock: Clock;
 
   constructor(
-    mainOptions: CacheOptions<string, Value>,
+    mainOptions: Omit<CacheOptions<string, Value>, 'onEvict'>,
     { clock, hotTtlMs, ownerTimeoutMs, fetchFromOwner }: HotCacheOptions<Value>,
   ) {
     const {
@@ -77,6 +77,7 @@ export class HotCache<Value> {
         return value === undefined ? undefined : { value, leftMs, expiresAt: Infinity };
       },
     });
+    this.cache.servesStaleNotFound = true;
   }
 
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {

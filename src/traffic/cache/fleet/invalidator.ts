@@ -3,47 +3,33 @@
  * that join later.
  */
 import { evictOldest } from '../../../base/collections/evict.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { isQuorateError } from '../../../base/core/errors.js';
+import type { Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { backOffMs } from '../../../base/waiting/index.js';
+import { MAX_KEYS, Outbox, type Keys } from './outbox.js';
 
-/** A member that missed more deletes than this clears its whole cache instead. */
-const MAX_KEYS = 1000;
 /**
  * The maximum number of tracked peers that are not in the member list. The same limit applies separately to former
  * members.
  */
 const MAX_UNLISTED = 100;
-/** The shorter timeout for a member that has timed out before. It is enough for a nearby member that has recovered. */
-const UNRESPONSIVE_TIMEOUT_MS = 50;
-/**
- * The backoff for resending deletes. It does not grow, because a member that has recovered keeps serving deleted values
- * until the next retry.
- */
-const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 1000 };
 
 /** Options of {@link Invalidator}. */
 interface InvalidatorOptions {
   readonly clock: Clock;
   readonly random: (() => number) | undefined;
   /** Asks a member to delete keys (`null` for all), and resolves when the member confirms. */
-  readonly sendDelete: (member: NodeId, keys: readonly string[] | null, timeoutMs?: number) => Promise<unknown>;
+  readonly sendDelete: (member: NodeId, keys: readonly string[] | null) => Promise<unknown>;
   readonly onError: (error: unknown) => void;
   /** Called when an attempt has ended. */
   readonly onSettled?: () => void;
 }
 
-/** Propagates deletes to every member. An unconfirmed delete is retried within a second. */
+/** Keeps an {@link Outbox} for each peer, through which every delete goes, and a log of deletes for future members. */
 export class Invalidator {
   readonly #options: InvalidatorOptions;
-  /** For each member, the keys whose deletion it has not confirmed; `null` means all keys. */
-  readonly #unconfirmedKeys = new Map<NodeId, Set<string> | null>();
-  /** Members that have timed out, and sent nothing since. */
-  readonly #unresponsive = new Set<NodeId>();
-  #members: ReadonlySet<NodeId> = new Set();
+  readonly #members = new Map<NodeId, Outbox>();
   /** Peers that sent a request but are not in this member's list. They may own keys according to their own lists. */
-  readonly #unlistedPeers = new Set<NodeId>();
+  readonly #unlistedPeers = new Map<NodeId, Outbox>();
   /** The keys that this member deleted most recently. */
   readonly #recentDeletes: string[] = [];
   #deleteCount = 0;
@@ -52,10 +38,7 @@ export class Invalidator {
    * only the later deletes.
    */
   readonly #deleteCountAtLeave = new Map<NodeId, number>();
-  #cancelRetry: Cancel | null = null;
-  #inFlight = 0;
   #hasMembers = false;
-  #closed = false;
 
   constructor(options: InvalidatorOptions) {
     this.#options = options;
@@ -63,89 +46,82 @@ export class Invalidator {
 
   /** The members with unconfirmed deletes. */
   get behind(): readonly NodeId[] {
-    return [...new Set([...this.#unconfirmedKeys.keys(), ...this.#unresponsive])];
+    return [...this.#members].filter(([, outbox]) => outbox.failure !== null).map(([id]) => id);
   }
 
   /** Whether all members have confirmed all deletes. */
   get isConfirmed(): boolean {
-    return this.#hasMembers ? this.#inFlight === 0 && this.#unconfirmedKeys.size === 0 : this.#deleteCount === 0;
+    if (!this.#hasMembers) return this.#deleteCount === 0;
+    return [...this.#members.values()].every((outbox) => outbox.isConfirmed);
   }
 
   /** Sets the list of other members. New and returning members are sent the deletes that they missed. */
   setMembers(members: readonly NodeId[]): void {
     this.#hasMembers = true;
-    const before = this.#members;
-    this.#members = new Set(members);
-    for (const id of before)
-      if (!this.#members.has(id) && !this.#unconfirmedKeys.delete(id))
-        this.#deleteCountAtLeave.set(id, this.#deleteCount);
-    for (const id of this.#unresponsive) if (!this.#members.has(id)) this.#unresponsive.delete(id);
-    for (const id of members) {
-      const missedCount = before.has(id) ? 0 : this.#deleteCount - (this.#deleteCountAtLeave.get(id) ?? 0);
-      if (missedCount > 0)
-        void this.#send(id, missedCount > MAX_KEYS ? null : new Set(this.#recentDeletes.slice(-missedCount)));
-      this.#deleteCountAtLeave.delete(id);
-      this.#unlistedPeers.delete(id);
+    const listed = new Set(members);
+    for (const [id, outbox] of this.#members) {
+      if (listed.has(id)) continue;
+      if (outbox.isConfirmed) this.#deleteCountAtLeave.set(id, this.#deleteCount);
+      outbox.close();
+      this.#members.delete(id);
     }
+    for (const id of listed) if (!this.#members.has(id)) this.#addMember(id);
     evictOldest(this.#deleteCountAtLeave, MAX_UNLISTED);
   }
 
   /** Records that a peer has sent a request, and so is alive. */
   markSeen(id: NodeId): void {
-    this.#unresponsive.delete(id);
-    if (!this.#members.has(id)) evictOldest(this.#unlistedPeers.add(id), MAX_UNLISTED);
+    this.#outboxOf(id).markResponsive();
   }
 
-  /** Records a delete for future members, and sends it once to each unlisted peer. `null` means all keys. */
+  /** Records a delete for future members, and sends it to each unlisted peer. `null` means all keys. */
   record(key: string | null): void {
     // A clear counts as more than `MAX_KEYS` deletes, so that a member that missed it clears its whole cache.
     this.#deleteCount += key === null ? MAX_KEYS + 1 : 1;
     if (key !== null && this.#recentDeletes.push(key) > MAX_KEYS) this.#recentDeletes.shift();
-    const keys = key === null ? null : [key];
-    for (const id of this.#unlistedPeers)
-      this.#options.sendDelete(id, keys).catch(() => this.#unlistedPeers.delete(id));
+    for (const outbox of this.#unlistedPeers.values()) void outbox.send(key === null ? null : [key]);
   }
 
   /** Sends a delete to a member. Resolves when the member confirms or the attempt fails. */
-  sendDelete(member: NodeId, keys: ReadonlySet<string> | null): Promise<void> {
-    if (!this.#unresponsive.has(member)) return this.#send(member, keys);
-    return this.#send(member, keys, UNRESPONSIVE_TIMEOUT_MS);
-  }
-
-  async #send(member: NodeId, keys: ReadonlySet<string> | null, timeoutMs?: number): Promise<void> {
-    this.#inFlight++;
-    try {
-      await this.#options.sendDelete(member, keys && [...keys], timeoutMs);
-      this.#unresponsive.delete(member);
-    } catch (error) {
-      if (this.#closed) return;
-      if (this.#members.has(member) && isQuorateError(error, 'timeout')) this.#unresponsive.add(member);
-      if (this.#members.has(member)) this.#queueRetry(member, keys);
-      else this.#deleteCountAtLeave.delete(member);
-      this.#options.onError(error);
-    } finally {
-      this.#inFlight--;
-      this.#options.onSettled?.();
-    }
+  async sendDelete(member: NodeId, keys: Keys): Promise<void> {
+    const isListed = this.#members.has(member); // after an empty list, the hash ring still names the old members
+    const outbox = this.#outboxOf(member);
+    await outbox.send(keys);
+    if (!isListed && outbox.failure !== null) this.#options.onError(outbox.failure.error);
   }
 
   close(): void {
-    this.#closed = true;
-    this.#cancelRetry?.();
+    for (const outbox of [...this.#members.values(), ...this.#unlistedPeers.values()]) outbox.close();
   }
 
-  #queueRetry(member: NodeId, keys: ReadonlySet<string> | null): void {
-    const missed = this.#unconfirmedKeys.get(member);
-    const mergedKeys = missed === null || keys === null ? null : new Set([...(missed ?? []), ...keys]);
-    this.#unconfirmedKeys.set(member, mergedKeys !== null && mergedKeys.size > MAX_KEYS ? null : mergedKeys);
-    const { clock, random } = this.#options;
-    this.#cancelRetry ??= clock.after(backOffMs(BACK_OFF, 1, random), () => void this.#retry());
+  #outboxOf(id: NodeId): Outbox {
+    const outbox = this.#members.get(id) ?? this.#unlistedPeers.get(id) ?? this.#createOutbox(id);
+    if (!this.#members.has(id)) evictOldest(this.#unlistedPeers.set(id, outbox), MAX_UNLISTED);
+    return outbox;
   }
 
-  async #retry(): Promise<void> {
-    this.#cancelRetry = null;
-    const missed = [...this.#unconfirmedKeys];
-    this.#unconfirmedKeys.clear();
-    await Promise.all(missed.map(([member, keys]) => this.#send(member, keys)));
+  #addMember(id: NodeId): void {
+    const outbox = this.#unlistedPeers.get(id) ?? this.#createOutbox(id);
+    const missedCount = this.#deleteCount - (this.#deleteCountAtLeave.get(id) ?? 0);
+    this.#members.set(id, outbox);
+    this.#unlistedPeers.delete(id);
+    this.#deleteCountAtLeave.delete(id);
+    if (missedCount > 0) void outbox.send(missedCount > MAX_KEYS ? null : this.#recentDeletes.slice(-missedCount));
+  }
+
+  #createOutbox(id: NodeId): Outbox {
+    const { clock, random, sendDelete, onError, onSettled } = this.#options;
+    const outbox = new Outbox({
+      clock,
+      random,
+      request: (keys) => sendDelete(id, keys),
+      onIdle: () => onSettled?.(),
+      onError: (error) => {
+        if (this.#members.get(id) === outbox) return onError(error);
+        outbox.close(); // an unlisted peer may have stopped, so it is forgotten until its next request
+        if (this.#unlistedPeers.get(id) === outbox) this.#unlistedPeers.delete(id);
+      },
+    });
+    return outbox;
   }
 }
