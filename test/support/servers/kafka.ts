@@ -39,6 +39,15 @@ export interface KafkaMock {
   stop(): Promise<void>;
 }
 
+/** The real cluster that `KAFKA_BROKERS` names, if any. Tests leave topics and groups on it, so use a disposable one. */
+export const realKafka = brokersOf(process.env['KAFKA_BROKERS']);
+
+function brokersOf(list: string | undefined): Pick<KafkaMock, 'brokers' | 'client'> | undefined {
+  if (!list || process.env['TEST_SERVERS'] === 'hidden') return undefined;
+  const brokers = list.split(',');
+  return { brokers, client: () => new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING }) };
+}
+
 /** Compiles the C wrapper around the mock cluster. `start` then takes a few milliseconds. */
 export async function buildKafkaMock(): Promise<{ start(): Promise<KafkaMock>; remove(): Promise<void> }> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-kafka-'));

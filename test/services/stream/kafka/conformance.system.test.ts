@@ -2,12 +2,18 @@ import { afterAll, beforeAll, describe, it, vi } from 'vitest';
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
 import { streamEngineCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../support/servers/installed.js';
-import { buildKafkaMock, type KafkaMock } from '../../../support/servers/kafka.js';
+import { buildKafkaMock, realKafka, type KafkaMock } from '../../../support/servers/kafka.js';
 
 // The mock delays each new group by three seconds, and each rebalance by most of a session timeout.
 vi.setConfig({ maxConcurrency: 9 });
 
-if (isInstalled('kafka'))
+if (realKafka)
+  describe('streams on a real Kafka cluster', () => {
+    const place = () => ({ open: () => kafkaStreams({ kafka: realKafka!.client(), log: () => {} }).engine });
+    for (const { name, run } of streamEngineCases({ place, partitions: 4, timeoutMs: 110_000 }))
+      it.concurrent(name, run);
+  });
+else if (isInstalled('kafka'))
   describe('streams on a mock Kafka broker', () => {
     let mock: KafkaMock;
     beforeAll(async () => {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import Sqlite from 'libsql';
 import { afterAll, beforeAll, describe, it, vi, type ExpectStatic } from 'vitest';
 import { sleep } from '../../../../src/base/waiting/index.js';
@@ -13,15 +14,15 @@ import type {
 } from '../../../../src/entries/stream.js';
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
 import { isInstalled } from '../../../support/servers/installed.js';
-import { buildKafkaMock, type KafkaMock } from '../../../support/servers/kafka.js';
+import { buildKafkaMock, realKafka, type KafkaMock } from '../../../support/servers/kafka.js';
 import { until } from '../../../support/until.js';
 
 // The mock delays each new group by three seconds, and each rebalance by most of a session timeout.
 vi.setConfig({ maxConcurrency: 9 });
 
-interface World {
-  readonly mock: KafkaMock;
-  /** A stream with one partition each on brokers 1 and 2. Broker 3 coordinates its group `g`. */
+interface World<Cluster = KafkaMock> {
+  readonly mock: Cluster;
+  /** A stream with two partitions. On the mock they are on brokers 1 and 2, and broker 3 coordinates its group `g`. */
   readonly orders: Stream;
   readonly errors: unknown[];
   readonly expect: ExpectStatic;
@@ -46,6 +47,24 @@ function test(name: string, run: (world: World) => Promise<void>): void {
     } finally {
       await Promise.all(opened.map((streams) => streams.close()));
       await mock.stop();
+    }
+  });
+}
+
+/** A test that injects no fault, and so runs on the cluster of `KAFKA_BROKERS` if that is set. */
+function testAnywhere(name: string, run: (world: World<Pick<KafkaMock, 'client'>>) => Promise<void>): void {
+  const cluster = realKafka;
+  if (cluster === undefined) return test(name, run);
+  it.concurrent(name, async ({ expect }) => {
+    const errors: unknown[] = [];
+    const options = { onError: (error: unknown) => void errors.push(error), log: () => {} };
+    const opened: Streams[] = [];
+    const open = (): Streams => opened[opened.push(kafkaStreams({ kafka: cluster.client(), ...options })) - 1]!;
+    try {
+      const orders = open().stream(`orders-${randomUUID()}`, { partitions: 2 });
+      await run({ mock: cluster, errors, expect, open, orders });
+    } finally {
+      await Promise.all(opened.map((streams) => streams.close()));
     }
   });
 }
@@ -111,19 +130,19 @@ if (isInstalled('kafka'))
       expect(await all(orders.read())).toEqual([]);
     });
 
-    test('follows a topic that a third-party producer also writes to', async ({ mock, orders, expect }) => {
+    testAnywhere('follows a topic that a third-party producer also writes to', async ({ mock, orders, expect }) => {
       const producer = mock.client().producer({ createPartitioner: () => () => 0 });
       const reading = orders.read({ follow: true });
       await orders.append({ key: 'a', id: 'mine', data: { n: 1 }, headers: { type: 'placed' } });
       expect((await reading.next()).value).toMatchObject({ id: 'mine', data: { n: 1 }, headers: { type: 'placed' } });
       await producer.connect();
-      await producer.send({ topic: 'orders', messages: [{ key: Buffer.from([0xff]), value: null }] });
+      await producer.send({ topic: orders.name, messages: [{ key: Buffer.from([0xff]), value: null }] });
       await producer.disconnect();
       expect((await reading.next()).value).toMatchObject({ offset: 1, key: 'base64:/w==', data: null });
       await reading.return?.();
     });
 
-    test('stays in the group while a handler runs longer than the session timeout', async (world) => {
+    testAnywhere('stays in the group while a handler runs longer than the session timeout', async (world) => {
       const { mock, orders, errors, expect } = world;
       const signals: AbortSignal[] = [];
       const handle = (_: unknown, { signal }: Delivery) => (signals.push(signal), sleep(systemClock, 1.5 * ttlMs));
@@ -132,7 +151,7 @@ if (isInstalled('kafka'))
       expect([signals.map(({ aborted }) => aborted), errors]).toEqual([[false], []]);
       const admin = mock.client().admin();
       await admin.connect();
-      const [topic] = await admin.fetchOffsets({ groupId: 'orders.g', topics: ['orders'] });
+      const [topic] = await admin.fetchOffsets({ groupId: `${orders.name}.g`, topics: [orders.name] });
       await admin.disconnect();
       expect(topic!.partitions[0]).toMatchObject({ offset: '1' });
     });
@@ -178,7 +197,7 @@ if (isInstalled('kafka'))
       expect(consumer.seen).toEqual([0]);
     });
 
-    test('stores, replays and drops dead letters', async ({ orders, expect }) => {
+    testAnywhere('stores, replays and drops dead letters', async ({ orders, expect }) => {
       const failing = new Set([0, 1, 2]);
       const handle = ({ data }: StreamRecord): void => {
         if (failing.has(data as number)) throw new Error('no');
@@ -194,23 +213,22 @@ if (isInstalled('kafka'))
       expect(await consumer.group.status()).toMatchObject({ lag: 0, dead: 0 });
     });
 
-    test('handles each record exactly once with `database`, while partitions move', async ({
-      orders,
-      open,
-      expect,
-    }) => {
-      const database = sqliteDatabase(new Sqlite(':memory:'));
-      await database.transaction((query) => query('CREATE TABLE seen (n integer)'));
-      const handle = ({ data }: StreamRecord, { query }: DeliveryIn) => query('INSERT INTO seen VALUES (?)', [data]);
-      const first = orders.consume('g', handle, { database, ttlMs });
-      await first.group.untilCaughtUp();
-      const second = open().stream('orders').consume('g', handle, { database, ttlMs });
-      let count = 0;
-      await until(async () => (await orders.append(recordsOf(count++)), second.status().handled > 0));
-      await first.group.untilCaughtUp();
-      await expect(first.group.seek('start')).rejects.toMatchObject({ code: 'conflict' });
-      await Promise.all([first.close(), second.close()]);
-      const rows = await database.transaction((query) => query('SELECT n FROM seen ORDER BY n'));
-      expect(rows.map(({ n }) => Number(n))).toEqual([...Array(count).keys()]);
-    });
+    testAnywhere(
+      'handles each record exactly once with `database`, while partitions move',
+      async ({ orders, open, expect }) => {
+        const database = sqliteDatabase(new Sqlite(':memory:'));
+        await database.transaction((query) => query('CREATE TABLE seen (n integer)'));
+        const handle = ({ data }: StreamRecord, { query }: DeliveryIn) => query('INSERT INTO seen VALUES (?)', [data]);
+        const first = orders.consume('g', handle, { database, ttlMs });
+        await first.group.untilCaughtUp();
+        const second = open().stream(orders.name).consume('g', handle, { database, ttlMs });
+        let count = 0;
+        await until(async () => (await orders.append(recordsOf(count++)), second.status().handled > 0));
+        await first.group.untilCaughtUp();
+        await expect(first.group.seek('start')).rejects.toMatchObject({ code: 'conflict' });
+        await Promise.all([first.close(), second.close()]);
+        const rows = await database.transaction((query) => query('SELECT n FROM seen ORDER BY n'));
+        expect(rows.map(({ n }) => Number(n))).toEqual([...Array(count).keys()]);
+      },
+    );
   });
