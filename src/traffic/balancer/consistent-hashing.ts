@@ -73,6 +73,8 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   readonly #hash: ConsistentHash;
   readonly #maxInFlight: number;
   readonly #epsilon: number | undefined;
+  /** The result of `#boundOf` for the pick in progress. */
+  #bound = Infinity;
   readonly #fallback: Balancer<Context>;
   /** The weight of each server in the hash. It differs from the server's own weight only while that is 0. */
   readonly #hashWeights = new Map<string, number>();
@@ -138,6 +140,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   pick(context: Context): Lease {
     const key = this.affinityKeyOf(context);
     const active = this.active();
+    if (this.#epsilon !== undefined) this.#bound = this.#boundOf(active, this.#epsilon);
     const preferred = key.length === 0 ? undefined : this.#acceptingMember(this.#hash.get(key));
     return preferred === undefined ? this.#pickOther(context, key, active) : this.#trackLease(preferred);
   }
@@ -204,20 +207,21 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /** The server, if it is usable, not draining, and within its bounded load. */
   #acceptingMember(node = ''): UncountedMember | undefined {
     const member = this.memberOf(node);
-    return member?.weight && this.#isUsable(member) && this.#isWithinBound(member) ? member : undefined;
+    return member?.weight && this.#isUsable(member) && member.inFlight < this.#bound * member.weight
+      ? member
+      : undefined;
   }
 
-  /** Whether a server is below its bounded load. Only usable servers share the load, so one of them always is. */
-  #isWithinBound({ inFlight, weight }: UncountedMember): boolean {
-    if (this.#epsilon === undefined || inFlight === 0) return true;
+  /** The bound on a server's load for each unit of its weight. Only usable servers share the load, so one is below. */
+  #boundOf(active: readonly UncountedMember[], epsilon: number): number {
     let totalLoad = 1;
     let totalWeight = 0;
-    for (const member of this.active()) {
+    for (const member of active) {
       if (!this.#isUsable(member)) continue;
       totalLoad += member.inFlight;
       totalWeight += member.weight;
     }
-    return inFlight < ((1 + this.#epsilon) * totalLoad * weight) / totalWeight;
+    return ((1 + epsilon) * totalLoad) / totalWeight;
   }
 
   #isUsable(member: UncountedMember): boolean {

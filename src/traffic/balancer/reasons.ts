@@ -17,7 +17,7 @@ export const EJECTED = 4;
 export const DOWN = 8;
 /** The server is out of service. It is never used, and counts as neither healthy nor unhealthy. */
 export const DRAINED = 16;
-/** Accompanies `DOWN` if the server joined a running fleet and was never healthy. It does not lower a group's health. */
+/** Accompanies `DOWN` if the server belongs to a scale-up and is still booting. It does not lower a group's health. */
 export const STARTING = 32;
 /** An operator has stopped the server. Its load moves to other groups, but it causes no panic and is not used in one. */
 export const MAINTENANCE = 64;

@@ -18,6 +18,7 @@ import { checkClock } from '../../base/core/system.js';
 import { markAsBackground, holdRequest } from '../../base/waiting/index.js';
 import { checkRandom, createResultInterpreter } from './check-results.js';
 import { onFairTimeout } from './fair-timeout.js';
+import { ScaleUp } from './scale-up.js';
 import type { HealthSource } from './health-source.js';
 
 /** The health of a server, as plain data. */
@@ -115,8 +116,7 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
   readonly unhealthyThreshold?: number;
   /**
    * Whether servers get requests before their checks have passed. With `false`, your program has no servers at first;
-   * `firstDecides` and a short `firstCheckWithinMs` shorten that wait. A server that is added later does not count
-   * against the health of its priority level or zone until it has been healthy.
+   * `firstDecides` and a short `firstCheckWithinMs` shorten that wait.
    *
    * @defaultValue true
    */
@@ -229,14 +229,13 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #listeners = new Listeners<[node: string, healthy: boolean]>();
   readonly #recoveryListeners = new Listeners<[node: string]>();
   readonly #passedCheckListeners = new Listeners<[node: string]>();
+  readonly #startListeners = new Listeners<[node: string]>();
   /** Servers that wait for their check, oldest first. */
   readonly #dueServers = new Set<ServerState>();
   readonly #failureFromResult: (checkResult: unknown) => Error | null;
   /** When the next check of each server is due, if checks start on demand. */
   #dueAt: WeakMap<ServerState, number> | undefined;
-  /** The servers that were added after some server had become healthy, until they are healthy themselves. */
-  readonly #starting = new Set<string>();
-  #hasHadHealthy = false;
+  readonly #scaleUp = new ScaleUp();
   /** The checks that count towards `maxConcurrent`. */
   readonly #runningChecks = new Set<AbortController>();
   readonly #exemptsSlowChecks: boolean;
@@ -277,9 +276,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     const server: ServerState = { node, ...counts, checkedAt: null, error: null, cancel: () => {} };
     this.#nodes.set(node, server);
     this.#schedule(server, this.#random() * this.#settings.firstCheckWithinMs);
-    if (healthy) return;
-    if (this.#hasHadHealthy) this.#starting.add(node);
-    this.#listeners.emit(node, false);
+    this.#scaleUp.added(node, this.#nodes.size);
+    if (!healthy) this.#listeners.emit(node, false);
   }
 
   /**
@@ -290,10 +288,11 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     const server = this.#nodes.get(node);
     if (server === undefined) return false;
     this.#nodes.delete(node);
-    this.#starting.delete(node);
+    const replacement = this.#scaleUp.removed(node, this.#nodes.size);
     this.#dueServers.delete(server);
     server.cancel();
     if (!server.healthy) this.#listeners.emit(node, true);
+    if (replacement !== undefined && !this.isHealthy(replacement)) this.#startListeners.emit(replacement);
     return true;
   }
 
@@ -304,7 +303,12 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
 
   /** @internal */
   isStarting(node: string): boolean {
-    return this.#starting.has(node);
+    return this.#scaleUp.has(node);
+  }
+
+  /** @internal */
+  onStartEnded(listener: (node: string) => void): () => void {
+    return this.#startListeners.add(listener);
   }
 
   /** {@inheritDoc HealthSource.subscribe} */
@@ -442,8 +446,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       countResult(server, success, this.#settings);
       if (first && this.#settings.firstDecides) server.healthy = success;
     }
-    if (server.healthy) this.#starting.delete(server.node);
-    this.#hasHadHealthy ||= server.healthy;
+    if (success && server.healthy) this.#scaleUp.proved(server.node, this.#nodes.size);
     const interval = this.#intervalOf(server) * (1 + this.#settings.jitter * (2 * this.#random() - 1));
     this.#schedule(server, Math.max(0, startedAt + interval - this.#clock.now()));
     this.#reportIfDown(server, wasHealthy);

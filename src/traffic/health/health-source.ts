@@ -30,8 +30,10 @@ export interface HealthSource {
    * @internal
    */
   isMemberDown?(name: string): boolean;
-  /** Whether a server has joined a running fleet, and has not been healthy yet. @internal */
+  /** Whether a server belongs to a scale-up, and has not proved healthy yet. @internal */
   isStarting?(node: string): boolean;
+  /** Calls the listener when an unhealthy server no longer counts as starting. @internal */
+  onStartEnded?(listener: (node: string) => void): () => void;
   /** Calls the listener after each health check that a server passes. @internal */
   onPassedCheck?(listener: (node: string) => void): () => void;
 }
@@ -50,25 +52,24 @@ export function allOf(...sources: readonly HealthSource[]): HealthSource {
       throw new InvalidOptionError('source', source, 'a HealthSource; pass several sources as separate arguments');
   const isHealthy = (node: string): boolean =>
     sources.every((source) => checkSync('isHealthy', source.isHealthy(node)));
+  const subscribeAll = (subscribe: (source: HealthSource) => (() => void) | undefined): (() => void) => {
+    const unsubscribe = sources.map(subscribe);
+    return () => {
+      for (const stop of unsubscribe) stop?.();
+    };
+  };
   const forwardIfHealthy = (event: 'onRecovery' | 'onPassedCheck') => (listener: (node: string) => void) => {
     const forward = (node: string): void => {
       if (isHealthy(node)) listener(node);
     };
-    const unsubscribe = sources.map((source) => source[event]?.(forward));
-    return () => {
-      for (const stop of unsubscribe) stop?.();
-    };
+    return subscribeAll((source) => source[event]?.(forward));
   };
   return {
     isHealthy,
     isMemberDown: (name) => sources.some((source) => source.isMemberDown?.(name)),
     isStarting: (node) => sources.some((source) => source.isStarting?.(node)),
-    subscribe(listener) {
-      const unsubscribe = sources.map((source) => source.subscribe((node) => listener(node, isHealthy(node))));
-      return () => {
-        for (const stop of unsubscribe) stop();
-      };
-    },
+    subscribe: (listener) => subscribeAll((source) => source.subscribe((node) => listener(node, isHealthy(node)))),
+    onStartEnded: (listener) => subscribeAll((source) => source.onStartEnded?.(listener)),
     onRecovery: forwardIfHealthy('onRecovery'),
     onPassedCheck: forwardIfHealthy('onPassedCheck'),
   };

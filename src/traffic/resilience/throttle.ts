@@ -70,6 +70,8 @@ export class AdaptiveThrottle implements Policy {
    * While the server is dead, each call adds its probability of passing to this sum. At 1, a call is sent as a probe.
    */
   #probeCredit = 0;
+  /** The calls of `run` that have neither ended nor timed out. */
+  #openCalls = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: AdaptiveThrottleOptions = {}) {
@@ -117,9 +119,12 @@ export class AdaptiveThrottle implements Policy {
       throw new RefusedError('throttled', 'the call was not sent, since the server refused too many recent calls');
     }
     let isCounted = false;
+    this.#openCalls++;
     const countOnce = (): void => {
-      if (!isCounted) this.#count();
+      if (isCounted) return;
       isCounted = true;
+      this.#openCalls--;
+      this.#count();
     };
     // A task that ignores the signal of an outer timeout may never end.
     const unwatch = signal && onAbort(signal, () => isOutOfTime(signal) && countOnce());
@@ -173,7 +178,8 @@ export class AdaptiveThrottle implements Policy {
 
   #refusalRate(now: number): number {
     const calls = countOf(this.#calls, now);
-    const excess = calls - this.#multiplier * countOf(this.#acceptedCalls, now);
+    // Failures can end sooner than successes, so each open call offsets one failure.
+    const excess = calls - this.#multiplier * countOf(this.#acceptedCalls, now) - this.#openCalls;
     if (excess <= 0) return 0;
     const isRecovering = countOf(this.#recentlySent, now) < this.#multiplier * countOf(this.#recentlyAccepted, now);
     return isRecovering ? 0 : excess / (calls + 1);

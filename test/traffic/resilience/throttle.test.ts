@@ -106,3 +106,10 @@ it('AdaptiveThrottle.allow counts a call as not accepted at once, and so detects
   const throttle = new AdaptiveThrottle({ clock: new VirtualClock(), random: seededRandom(1) });
   expect(Array.from({ length: 600 }, () => throttle.allow()).filter(Boolean).length).toBeLessThan(15);
 });
+
+it('an early failure refuses no calls while slower calls are still open', async () => {
+  const throttle = new AdaptiveThrottle({ random: () => 0 });
+  for (let i = 0; i < 10; i++) void throttle.run(() => new Promise(() => {}));
+  await throttle.run(() => Promise.reject(new Error('reset'))).catch(() => {});
+  expect(await throttle.run(() => 'sent')).toBe('sent');
+});

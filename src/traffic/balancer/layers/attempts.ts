@@ -9,6 +9,8 @@ import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber } from '../../../base/core/options.js';
 import { afterEffects, hadNoEffect } from '../../../base/core/outcome.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { warnOnce } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { backOffMs, checkSignal, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.js';
 import { RetryBudget } from '../../resilience/retry-budget.js';
@@ -101,10 +103,20 @@ export function beginAttempts<Context>(
   const budget = resolveBudget(balancer, clock, options.budget);
   const signal = checkSignal(options.signal);
   const isFailure = options.isFailure && checkFunction('isFailure', options.isFailure);
-  const isAnswer = isFailure && ((error: unknown) => !ignoreRejection(isFailure(error)));
+  const isAnswer = isFailure && ((error: unknown) => !countsAsFailure(isFailure, error));
   budget.deposit();
   const rules = { budget, maxAttempts, clock, signal, mayBeDone, isAnswer, defaults: defaultLimits(options) };
   return new AttemptTracker(balancer as Balancer<Context>, context, rules);
+}
+
+/** Calls the option `isFailure`. If that throws, the error counts, and the attempt still ends. */
+function countsAsFailure(isFailure: (error: unknown) => boolean, error: unknown): boolean {
+  try {
+    return ignoreRejection(isFailure(error));
+  } catch (thrown) {
+    warnOnce('isFailure', 'invalid-option', () => `isFailure threw, so the error counts: ${reasonOf(thrown)}`);
+    return true;
+  }
 }
 
 export const ANSWERED: RequestResult = { failed: false, aborted: false };

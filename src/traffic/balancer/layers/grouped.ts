@@ -13,7 +13,7 @@ import { withView, type PickView } from '../pick-view.js';
 import { pendingReasons, useDerivedWeights, type ServerState } from '../reasons.js';
 import { Group } from './group.js';
 import { isRescaling, LayerOrderError, walkLayers, type Layer } from './layer.js';
-import { shareQueue, tagWithWaitKey } from './server-queue.js';
+import { awaitedGroupOf, shareQueue, tagWithWaitKey } from './server-queue.js';
 
 /**
  * The maximum number of groups that a layer chooses by weight or load for one request, since each choice is O(groups).
@@ -131,6 +131,19 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   /** @internal */
   protected groupOfNode(node: string): Group<Key, Context> | undefined {
     return this.#groupOf.get(node);
+  }
+
+  /**
+   * With `waitWhenFull`, the group in which the current request is queued, or in which its hedge must stay. A layer that
+   * draws its groups must not draw again, or the request would overflow after all.
+   *
+   * @internal
+   */
+  protected get keptGroup(): Group<Key, Context> | undefined {
+    if (!this.#waitsWhenFull) return undefined;
+    const [node = ''] = this.pickView?.allowsLastResort === false ? this.pickView.excluded : [awaitedGroupOf()];
+    const group = this.#groupOf.get(node);
+    return group?.available ? group : undefined;
   }
 
   /** Whether the groups' strategy picks by a key. @internal */

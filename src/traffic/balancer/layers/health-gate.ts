@@ -64,6 +64,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     this.#unsubscribe = [
       source?.subscribe((node, healthy) => this.setHealthy(node, healthy)),
       source?.onRecovery?.((name) => this.#serversNamed(name).forEach((node) => this.#endEjection(node))),
+      source?.onStartEnded?.((name) => this.#serversNamed(name).forEach((node) => this.tell(node))),
       endsEjections ? source?.onPassedCheck?.((node) => this.outlierEjection?.recordPassedCheck(node)) : undefined,
     ];
   }

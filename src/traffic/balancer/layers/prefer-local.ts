@@ -98,7 +98,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     const drawn = drawRandom(random ?? this.#random);
     const zone =
       drawn < share ? this.group(this.#zone) : chooseByWeight(this.#otherZones, (drawn - share) / (1 - share));
-    const found = this.attempt(zone, context);
+    const found = this.attempt((share < 1 && this.keptGroup) || zone, context);
     return isLease(found)
       ? found
       : this.pickFromFirst(this.#fallbackOrder(random ?? this.randomFor(context, this.#random)), context);

@@ -96,7 +96,9 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
    * @throws NoNodeError if no server is available; OverloadedError if the available servers are full
    */
   pick(context: Context): Lease {
-    const found = this.attempt(this.#drawLevel(context), context);
+    const kept = this.keptGroup;
+    const hasLoad = kept !== undefined && this.#loadDivision.loads[this.#levels.indexOf(kept)]! > 0;
+    const found = this.attempt(hasLoad ? kept : this.#drawLevel(context), context);
     return isLease(found) ? found : this.pickFromFirst(this.#fallbacks, context);
   }
 

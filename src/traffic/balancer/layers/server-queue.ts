@@ -42,8 +42,19 @@ const ANY_SERVER = '';
 /** Maps an `overloaded` error to the wait key of the request that it rejected. */
 const waitKeys = /* @__PURE__ */ sharedWeakMap<object, string>('waitKeys');
 
+/** Maps an `overloaded` error to a server of the group for which the request waits. */
+const awaitedGroups = /* @__PURE__ */ new WeakMap<object, string>();
+
+let currentPick: QueuedPick | undefined;
+
+/** During the pick of a queued request, a server of the group for which it has been waiting. */
+export function awaitedGroupOf(): string | undefined {
+  return currentPick?.groupOf;
+}
+
 /** Records which servers the request rejected by this `overloaded` error can use, and returns the error. */
 export function tagWithWaitKey(error: Error, { only, groupOf, except = [] }: UsableServers): Error {
+  if (groupOf !== undefined) awaitedGroups.set(error, groupOf);
   const others = [...except].sort().join(' ');
   waitKeys.set(error, only !== undefined ? `=${only}` : groupOf !== undefined ? `~${groupOf} ${others}` : others);
   return error;
@@ -61,6 +72,8 @@ interface QueuedPick {
   readonly pick: () => object;
   /** The wait key from this request's last failed pick. */
   waitKey?: string | undefined;
+  /** A server of the group for which that pick had to wait. */
+  groupOf?: string | undefined;
 }
 
 /**
@@ -176,13 +189,17 @@ export class ServerQueue {
 
   /** Picks for a request. Returns undefined if the servers that it would take are full. */
   #pickIfFree(request: QueuedPick): object | undefined {
+    currentPick = request;
     try {
       return request.pick();
     } catch (error) {
       if (!isQuorateError(error, 'overloaded')) throw error;
       request.waitKey = waitKeys.get(error);
+      request.groupOf = awaitedGroups.get(error);
       this.#isSaturated = request.waitKey === ANY_SERVER;
       return undefined;
+    } finally {
+      currentPick = undefined;
     }
   }
 }

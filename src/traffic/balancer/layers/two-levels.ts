@@ -78,7 +78,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
    */
   pick(context: Context): Lease {
     this.#refresh();
-    const groupLease = this.#pickGroup(context);
+    const groupLease = this.#pickNamed(this.keptGroup?.key) ?? this.#pickGroup(context);
     if (groupLease === undefined) throw new NoNodeError(this.nodes.length);
     const found = this.#attemptWith(groupLease, context);
     return isLease(found) ? found : this.firstLease(this.#fallbacks(groupLease.node, found, context));
@@ -157,10 +157,15 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     const keys = Array.from(this.groups, ({ key }) => key);
     const next = keys.indexOf(last) + 1;
     for (const key of [...keys.slice(next), ...keys.slice(0, next)]) {
-      if (tried.has(key) || this.#groupBalancer.stateOf?.(key)?.weight === 0) continue;
-      const groupLease = this.#groupBalancer.pickNode(key);
+      const groupLease = tried.has(key) ? undefined : this.#pickNamed(key);
       yield groupLease && this.#attemptWith(groupLease, context);
     }
+  }
+
+  /** Leases a group by its name, unless it is draining. */
+  #pickNamed(key: string | undefined): Lease | undefined {
+    const mayPick = key !== undefined && this.#groupBalancer.stateOf?.(key)?.weight !== 0;
+    return mayPick ? this.#groupBalancer.pickNode(key) : undefined;
   }
 
   #pickGroup(context: Context, excluded?: ReadonlySet<string>): Lease | undefined {

@@ -96,7 +96,7 @@ export class DividedRateLimiter implements Policy {
   }
 
   /** Like `RateLimiter.charge`. The whole cost counts against this member's share. */
-  charge(key?: string, calls?: number): void {
+  charge(key: string, calls: number): void {
     this.#limiter.charge(key, calls);
   }
 

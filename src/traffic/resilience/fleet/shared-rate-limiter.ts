@@ -178,7 +178,7 @@ export abstract class SharedRateLimiter implements Policy {
    * @throws OverloadedError if too many calls are already waiting for the database
    * @throws InvalidOptionError if `calls` is not a finite number, or `allowDebt` is not set
    */
-  async charge(key = '', calls = 1): Promise<void> {
+  async charge(key: string, calls: number): Promise<void> {
     if (this.#debtCeiling === 0) throw new InvalidOptionError('allowDebt', false, 'true in a limiter that uses charge');
     checkCharge(calls);
     await this.#adjust(key, Math.max(calls, -this.#mostOwed()));

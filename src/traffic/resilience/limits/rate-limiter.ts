@@ -189,7 +189,7 @@ export class RateLimiter implements Policy {
    * @param calls - the cost. A negative cost gives calls back, for example if an estimate was too high
    * @throws InvalidOptionError if `calls` is not a finite number
    */
-  charge(key = '', calls = 1): void {
+  charge(key: string, calls: number): void {
     checkCharge(calls);
     const now = this.#clock.now();
     if (this.#debts === undefined) {

@@ -1,6 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { LatencyQuantile, PeakEwma, RoundRobin, type Balancer } from 'quorate/balancer';
-import { hedged, OutlierEjection, retrying, type Attempt } from 'quorate/balancer/layers';
+import { ConnectionLimits, hedged, OutlierEjection, retrying, type Attempt } from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 
@@ -83,4 +83,14 @@ it.each([
     await expect(call).rejects.toThrow('not found');
   }
   expect(ejected).toHaveLength(isFailure ? 1 : 0);
+});
+
+it('an `isFailure` that throws counts the error, and releases the server', async () => {
+  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warnings.mockRestore());
+  const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
+  balancer.add('a');
+  const isFailure = (error: unknown) => (error as { response: Response }).response.status >= 500;
+  await expect(retrying(balancer, () => Promise.reject(new Error('reset')), { isFailure })).rejects.toThrow('reset');
+  expect([balancer.inFlight('a'), warnings.mock.calls.length]).toEqual([0, 1]);
 });

@@ -139,6 +139,49 @@ describe('with `waitWhenFull`', () => {
   });
 });
 
+describe.each(['PriorityLevels', 'PreferLocal', 'TwoLevels'])(
+  '%s with `waitWhenFull` and two groups in use',
+  (name) => {
+    /** The group `a` gets 70 % of the requests. */
+    function setUp(maxPerNode: number) {
+      const clock = new VirtualClock();
+      const extra =
+        name === 'TwoLevels' ? { weightOf: (group: string) => (group === 'a' ? 7 : 3) } : { random: sweep(10) };
+      const groups = LAYERS[name]!({ make: roundRobin, waitWhenFull: true, ...extra });
+      const balancer = new ConnectionLimits(groups, { maxPerNode, clock });
+      addNodes(balancer, 'a', 4);
+      addNodes(balancer, 'b', 8);
+      onlyAvailable(balancer, 'a', 2);
+      return { balancer, clock };
+    }
+
+    it('keeps the shares of the groups in a burst', async () => {
+      const { balancer, clock } = setUp(1);
+      const send = async () => {
+        const { node, done } = await balancer.acquire();
+        clock.after(10, done);
+        return node;
+      };
+      const nodes = Promise.all(Array.from({ length: 100 }, send));
+      await clock.run(4000);
+      expect((await nodes).filter((node) => node[0] === 'a')).toHaveLength(70);
+    });
+
+    it('sends each hedge to the group of its first attempt', async () => {
+      const { balancer, clock } = setUp(10);
+      const groups = new Set<string>();
+      for (let i = 0; i < 10; i++) {
+        let attempts = '';
+        const send = (node: string) =>
+          new Promise<void>((resolve) => clock.after(50 * (attempts += node[0]).length, resolve));
+        await Promise.all([hedged(balancer, send, { idempotent: true, delayMs: 10, clock }), clock.run(100)]);
+        groups.add(attempts);
+      }
+      expect(groups).toEqual(new Set(['aa', 'bb']));
+    });
+  },
+);
+
 describe('panic mode', () => {
   it('gives no overflow to an unhealthy level without load', () => {
     const balancer = new ConnectionLimits(levelsOf(), { maxPerNode: 1 });
@@ -215,12 +258,16 @@ describe('panic mode', () => {
   });
 });
 
-describe.each(['PriorityLevels', 'PreferLocal'])('%s with `initiallyHealthy: false`', (name) => {
+describe.each([
+  ['PriorityLevels', false],
+  ['PriorityLevels', true],
+  ['PreferLocal', false],
+])('%s with `initiallyHealthy: %s`', (name, initiallyHealthy) => {
   async function start(down: Set<string>) {
     const clock = new VirtualClock();
     const checks = new HealthChecks({
       isHealthy: (node) => !down.has(node),
-      initiallyHealthy: false,
+      initiallyHealthy,
       clock,
       onError() {},
     });
@@ -228,7 +275,7 @@ describe.each(['PriorityLevels', 'PreferLocal'])('%s with `initiallyHealthy: fal
     const add = (...nodes: string[]) => nodes.forEach((node) => (checks.add(node), balancer.add(node)));
     add('a0', 'a1', 'b0');
     await clock.run(10_000);
-    return { balancer, clock, add };
+    return { balancer, clock, add, remove: (node: string) => (balancer.remove(node), checks.remove(node)) };
   }
 
   it('keeps the load on the running servers while added servers boot, but not once those have failed', async () => {
@@ -243,6 +290,18 @@ describe.each(['PriorityLevels', 'PreferLocal'])('%s with `initiallyHealthy: fal
     await clock.run(20_000);
     expect(shares(balancer, 100)).toHaveProperty('b');
   });
+
+  it.each(['before', 'after'])(
+    'counts a server that never gets healthy if its predecessor is removed %s',
+    async (when) => {
+      const { balancer, clock, add, remove } = await start(new Set(['a2']));
+      if (when === 'before') remove('a1');
+      add('a2');
+      await clock.run(20_000);
+      remove('a1');
+      expect(shares(balancer, 100)).toHaveProperty('b');
+    },
+  );
 
   it('counts a server that is down when the client starts', async () => {
     expect(shares((await start(new Set(['a1']))).balancer, 100)).toHaveProperty('b');
