@@ -65,6 +65,34 @@ describe('the default policy', () => {
     expect(hitRate({ maxEntries: 100 }, trace)).toBeGreaterThan(hitRate({ maxEntries: 100, policy: Lru }, trace) + 7);
   });
 
+  it('has clearly more hits than LRU when keys stay popular, with a limit on bytes alone', () => {
+    const [trace, options] = [zipfTrace(30_000), { maxBytes: 200, sizeOf: () => 2 }];
+    expect(hitRate(options, trace)).toBeGreaterThan(hitRate({ ...options, policy: Lru }, trace) + 7);
+  });
+
+  it('loses little against LRU when the workload changes after a long lead', () => {
+    const lead = zipfTrace(30_000);
+    const trace = [...lead, ...twiceTrace(6000, 40).map((key) => 1e6 + key)];
+    const missesAfterLead = (options: CacheOptions<number, number>): number => {
+      const counts = misses({ maxEntries: 100, ...options }, trace);
+      return counts.at(-1)! - counts[lead.length]!;
+    };
+    expect(missesAfterLead({})).toBeLessThan((missesAfterLead({ policy: Lru }) * 33) / 32 + 50);
+  });
+
+  it("stays within 1/32 of LRU's misses after a value was replaced by a smaller one", () => {
+    for (const seed of seedsFor(5, 100)) {
+      const trace = changingTrace(seededRandom(seed), 100);
+      const missesOf = (options: CacheOptions<number, number>): number => {
+        const cache = new Cache({ ...options, maxBytes: 100, sizeOf: (size) => size });
+        for (const size of [80, 1]) cache.set(-1, size);
+        for (const key of trace) if (cache.get(key) === undefined) cache.set(key, 1);
+        return cache.status().misses;
+      };
+      expect(missesOf({}), `seed ${seed}`).toBeLessThanOrEqual(((missesOf({ policy: Lru }) + 1) * 33) / 32);
+    }
+  });
+
   it('keeps its limits and values under random reads, writes and deletes', () => {
     for (const seed of seedsFor(3, 300)) {
       const random = seededRandom(seed);
@@ -97,5 +125,14 @@ it('RecencyHeap finds the least recently used entry after random additions, uses
     if (action < 0.8) order.push(entry);
     else heap.remove(entry);
     if (now % 7 === 0) expect(heap.oldest()).toBe(order[0]);
+  }
+});
+
+it('RecencyHeap yields entries in order of use, whatever the order in which they were added', () => {
+  const heap = new RecencyHeap();
+  for (let i = 0; i < 100; i++) heap.add(Object.assign(new Entry(), { mark: (37 * i + 50) % 100 }));
+  for (let mark = 0; mark < 100; mark++) {
+    expect(heap.oldest().mark).toBe(mark);
+    heap.remove(heap.oldest());
   }
 });

@@ -175,3 +175,32 @@ it('the invalidator resends all recent deletes to a former member once 100 other
   deletes.setMembers(['b', 'peer-0']);
   expect(sentKeys()).toEqual([['before', 'after'], ['after']]);
 });
+
+it.each(['has left', 'is not listed'])('the invalidator does not retry a delete at a peer that %s', async (state) => {
+  const { deletes, tell, clock } = open();
+  tell.mockRejectedValue(new Error('unreachable'));
+  await deletes.sendDelete(state === 'has left' ? 'b' : 'unlisted', ['x']);
+  deletes.setMembers([]);
+  await clock.run(5000);
+  expect(tell).toHaveBeenCalledOnce();
+});
+
+it('the invalidator sends deletes again to an unlisted peer that makes a request after a failure', async () => {
+  const { deletes, tell, clock, sentKeys } = open();
+  tell.mockRejectedValueOnce(new Error('unreachable'));
+  for (const key of 'xy') {
+    deletes.markSeen('unlisted');
+    deletes.record(key);
+    await clock.run(0);
+  }
+  expect(sentKeys()).toEqual([['x'], ['y']]);
+});
+
+it('the invalidator sends and reports nothing once it is closed', async () => {
+  const { deletes, tell, errors, sentKeys } = open();
+  tell.mockRejectedValue(new Error('unreachable'));
+  const sent = deletes.sendDelete('b', ['x']);
+  deletes.close();
+  await Promise.all([sent, deletes.sendDelete('b', ['y'])]);
+  expect([sentKeys(), errors]).toEqual([[['x']], []]);
+});

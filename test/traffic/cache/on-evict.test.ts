@@ -57,6 +57,40 @@ describe('onEvict', () => {
     expect(calls).toEqual(['old a expire', 'old b expire']);
   });
 
+  it('does not get an expired value from `get` while a load has it as `previous`', async () => {
+    const { cache, calls, clock, loads } = setUpRecording({ ttlMs: 10 });
+    cache.set('a', 'A');
+    clock.advance(10);
+    const fetched = cache.fetch('a');
+    cache.get('a');
+    loads[0]!.resolve(loads[0]!.previous);
+    expect([await fetched, cache.get('a'), calls]).toEqual(['A', 'A', []]);
+  });
+
+  it('gets a value only once if it has grown too large when it is set again', () => {
+    const released: string[][] = [];
+    const cache = new Cache<string, string[]>({
+      maxBytes: 1,
+      sizeOf: ({ length }) => length,
+      onEvict: (list) => released.push(list),
+    });
+    const list = ['x'];
+    cache.set('a', list);
+    list.push('y');
+    cache.set('a', list);
+    expect(released).toEqual([list]);
+  });
+
+  it('does not get a loaded value that was not stored if its caller then stores it', async () => {
+    const { cache, calls, loads } = setUpRecording({ clock: systemClock });
+    void cache.fetch('a').then((value) => cache.set('a', value));
+    void cache.fetch('b');
+    cache.clear();
+    for (const { key, resolve } of loads) resolve(key.toUpperCase());
+    await expect.poll(() => calls).toContain('B b discard');
+    expect(calls).toEqual(['B b discard']);
+  });
+
   it('gets a value that is too large, and the value that it should have replaced', () => {
     const { cache, calls } = setUpRecording({ maxBytes: 3, sizeOf: ({ length }) => length });
     for (const value of ['old', 'large']) cache.set('a', value);
@@ -101,6 +135,33 @@ describe('onEvict', () => {
     const { cache } = setUp({ maxEntries: 2, onEvict, onError: (error) => errors.push(error) });
     for (const key of 'abc') cache.set(key, key);
     expect([errors, cache.status().entries]).toMatchObject([[{ code: 'overloaded' }], 2]);
+  });
+
+  it('may displace other values again after it was stopped', () => {
+    let isLooping = true;
+    const seen: string[] = [];
+    const onEvict = (value: string, key: string): void => {
+      if (isLooping) cache.set(key, value);
+      else if (seen.push(value) === 1) cache.set('a', 'last');
+    };
+    const { cache } = setUp({ maxEntries: 1, onEvict, onError() {} });
+    for (const key of 'ab') cache.set(key, 'old');
+    isLooping = false;
+    cache.set('a', 'new');
+    expect(seen).toEqual(['old', 'new']);
+  });
+
+  it.each(['a write', 'its own `clear`'])('gets all of over 100,000 values that %s removes', (cause) => {
+    let released = 0;
+    const onEvict = (): void => {
+      if (++released === 1 && cause !== 'a write') cache.clear();
+    };
+    const count = 100_002;
+    const cache = new Cache<number, number>({ maxEntries: count, maxBytes: count, sizeOf: (size) => size, onEvict });
+    for (let key = 0; key < count; key++) cache.set(key, 1);
+    if (cause === 'a write') cache.set(-1, count);
+    else cache.delete(0);
+    expect(released).toBe(count);
   });
 
   it('releases each handle exactly once under random calls, timeouts and aborts', async () => {

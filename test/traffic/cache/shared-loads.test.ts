@@ -105,6 +105,29 @@ describe('a load that all callers have left', () => {
     expect([cache.status().loading, await finish(0, 'A')]).toEqual([0, 'A']);
   });
 
+  it('is not cached if its key was deleted before its caller left', async () => {
+    const { cache, finish } = setUpAbandoned();
+    const caller = new AbortController();
+    cache.fetch('a', { signal: caller.signal }).catch(() => {});
+    cache.delete('a');
+    caller.abort('gone');
+    expect(await finish(1, 'old')).toBeUndefined();
+  });
+
+  it('is forgotten once the loads of `maxLoads` other keys have been left', async () => {
+    const { cache, clock } = setUp({
+      maxLoads: 2,
+      load: (key) => new Promise((resolve) => clock.after(10, () => resolve(key))),
+    });
+    for (const key of 'abc') {
+      const caller = new AbortController();
+      cache.fetch(key, { signal: caller.signal }).catch(() => {});
+      caller.abort('gone');
+    }
+    await clock.run(10);
+    expect([...cache.keys()]).toEqual(['b', 'c']);
+  });
+
   it('does not overwrite the result of a later load', async () => {
     const { cache, finish } = setUpAbandoned();
     void cache.fetch('a');

@@ -201,4 +201,13 @@ describe('a "not found"', () => {
     void cache.fetch('real');
     expect([peak, loads[0]!.previous]).toEqual([most, 'value']);
   });
+
+  it('from before a `clear` does not evict a later value of its key', () => {
+    const { cache } = setUpCache({ maxBytes: 50_000, sizeOf: () => 1 });
+    for (let i = 0; i < 1000; i++) cache.set(`key:${i}`, undefined);
+    cache.clear();
+    cache.set('key:0', 'value');
+    cache.set('missing', undefined);
+    expect([cache.get('key:0'), cache.status().bytes]).toEqual(['value', 2]);
+  });
 });

@@ -113,6 +113,10 @@ describe('OutlierDetector: success rate', () => {
     expect(ejectedAfter([0, 0, 0, 0, tooMany], requests)).toEqual(['n4']);
   });
 
+  it('by default, tolerates a busy node whose failure rate is far below 1 %', () => {
+    expect(ejectedAfter([0, 0, 0, 0, 1], 3000)).toEqual([]);
+  });
+
   it('by default, tolerates more failures if the other nodes fail too', () => {
     expect(ejectedAfter([5, 5, 5, 5, 12])).toEqual([]);
     expect(ejectedAfter([5, 5, 5, 5, 30])).toEqual(['n4']);

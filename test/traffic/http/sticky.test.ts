@@ -159,6 +159,16 @@ describe('balancedFetch with `learn`', () => {
     }
   });
 
+  it('does not bind the value of another cookie', async () => {
+    const { script, ask } = await start('balancedFetch', { sticky: { cookie: 'SID', learn: true } });
+    const home = await ask({ cookie: 'SID=1' });
+    for (let i = 0; i < 3; i++) {
+      script.push([200, { 'set-cookie': 'visits=1' }]);
+      await ask();
+      expect(await ask({ cookie: 'SID=1' })).toBe(home);
+    }
+  });
+
   it('keeps a session beyond `idleMs` only while it has an open request', async () => {
     const clock = new VirtualClock();
     const { fetch, sent } = fakeFetch(() => 200);

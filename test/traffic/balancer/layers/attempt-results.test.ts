@@ -3,6 +3,7 @@ import { LatencyQuantile, PeakEwma, RoundRobin, type Balancer } from 'quorate/ba
 import { ConnectionLimits, hedged, OutlierEjection, retrying, type Attempt } from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
+import { watchAttempt } from '../../../../src/traffic/balancer/layers/hang-watch.js';
 
 /** Sends hedged requests at an even pace. Returns each server's first attempts, and how many requests never ended. */
 async function sendHedged(
@@ -64,6 +65,24 @@ it.each([200, 5])(
     const { balancer, ejected } = ejectionOf(clock, 'ab');
     await sendHedged(balancer, clock, { count: 1000, everyMs, latencyOf: (node) => (node === 'b' ? 200 : 10) });
     expect(ejected).toEqual([]);
+  },
+);
+
+it.each([
+  { openMs: 1000, loserMs: 100, hasAnswered: false, hangs: true },
+  { openMs: 999, loserMs: 10, hasAnswered: false, hangs: false },
+  { openMs: 1000, loserMs: 101, hasAnswered: false, hangs: false },
+  { openMs: 1000, loserMs: 100, hasAnswered: true, hangs: false },
+])(
+  'a server hangs: $hangs, if an attempt is open for $openMs ms, one loses after $loserMs ms, and one succeeded: $hasAnswered',
+  ({ openMs, loserMs, hasAnswered, hangs }) => {
+    const [balancer, clock] = [{}, new VirtualClock()];
+    watchAttempt(balancer, 'a', clock);
+    if (hasAnswered) watchAttempt(balancer, 'a', clock)(true);
+    clock.advance(openMs - loserMs);
+    const endLoser = watchAttempt(balancer, 'a', clock);
+    clock.advance(loserMs);
+    expect(endLoser(false)).toBe(hangs);
   },
 );
 

@@ -238,6 +238,15 @@ describe('panic mode', () => {
       expect(table.pick('x').node).toBe('b0');
     });
 
+    it('moves a session off an unhealthy server while one server of its level is healthy', () => {
+      const levels = levelsOf();
+      const table = tableOf(levels);
+      addNodes(table as never, 'a', 5);
+      table.bind('x', 'a4');
+      onlyAvailable(table as never, 'a', 1);
+      expect([levels.levels[0]!.panics, table.pick('x').node]).toEqual([true, 'a0']);
+    });
+
     it('lets a retry leave the server of a session', async () => {
       const table = tableOf(levelsOf());
       addNodes(table as never, 'a', 2);
@@ -305,6 +314,42 @@ describe.each([
 
   it('counts a server that is down when the client starts', async () => {
     expect(shares((await start(new Set(['a1']))).balancer, 100)).toHaveProperty('b');
+  });
+});
+
+describe('`PriorityLevels` with servers that have not been healthy yet', () => {
+  function setUp() {
+    const [clock, down] = [new VirtualClock(), new Set<string>()];
+    const isHealthy = (node: string) => !down.has(node);
+    const checks = new HealthChecks({ isHealthy, initiallyHealthy: false, clock, onError() {} });
+    const levels = levelsOf({ make: () => new LeastConnections() });
+    const slowStart = new SlowStart(levels, { windowMs: 100_000, now: () => clock.now() });
+    const balancer = new HealthGate(slowStart, { source: allOf(checks) });
+    const add = (...nodes: string[]) => nodes.forEach((node) => (checks.add(node), balancer.add(node)));
+    return { balancer, levels, clock, down, add };
+  }
+
+  it('panics and uses them once the last running server is removed', async () => {
+    const { balancer, clock, down, add } = setUp();
+    add('a0');
+    await clock.run(10_000);
+    add(...down.add('a1'));
+    await clock.run(10_000);
+    balancer.remove('a0');
+    expect(balancer.pick().node).toBe('a1');
+  });
+
+  it('moves no load to the next level during their slow start', async () => {
+    const { balancer, levels, clock, add } = setUp();
+    add('a0', 'b0');
+    for (const ms of [10_000, 200_000]) {
+      await clock.run(ms);
+      balancer.pick().done();
+    }
+    add('a1', 'a2', 'a3');
+    await clock.run(10_000);
+    balancer.pick().done();
+    expect(levels.levels).toMatchObject([{ available: 4, load: 100 }, { load: 0 }]);
   });
 });
 

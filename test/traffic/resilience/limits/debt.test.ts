@@ -57,6 +57,25 @@ describe.each([
     expect(limiter.look('ann').remaining).toBe(50);
   });
 
+  it('counts a charge for the usual time after a debt was paid off', () => {
+    const { clock, limiter } = make();
+    limiter.charge('ann', 350);
+    clock.advance(5000);
+    limiter.charge('ann', 90);
+    expect(limiter.look('ann').remaining).toBe(10);
+    clock.advance(2000);
+    expect(limiter.look('ann').remaining).toBe(100);
+  });
+
+  it('keeps the calls made after a debt was paid off when the limit changes', () => {
+    const { clock, limiter } = make();
+    limiter.charge('ann', 350);
+    clock.advance(5000);
+    limiter.allow('ann', 90);
+    limiter.setLimit({ ...RULE, limit: 200 });
+    expect(limiter.look('ann').remaining).toBe(110);
+  });
+
   it('holds a greedy client with uneven costs to the rate', () => {
     const [{ clock, limiter }, random] = [make(), seededRandom(1)];
     let used = 0;
@@ -78,6 +97,13 @@ describe.each([
     limiter.charge('ann', -Number.MAX_VALUE);
     expect(limiter.look('ann').remaining).toBe(100);
   });
+});
+
+it('the first charge keeps the counts of a nearly full table', () => {
+  const limiter = new RateLimiter({ ...RULE, maxKeys: 8, clock: new VirtualClock() });
+  for (const key of 'abcdefg') limiter.allow(key, 100);
+  limiter.charge('g', 1);
+  expect(limiter.allow('a')).toBe(false);
 });
 
 it("DividedRateLimiter pays off a debt at the pace of the member's share", () => {
