@@ -6,7 +6,7 @@
  */
 export { balancedFetch, BalancedFetch } from '../traffic/http/balanced-fetch.js';
 export type { BalancedFetchOptions, Fetch } from '../traffic/http/balanced-fetch.js';
-export type { StickyBy } from '../traffic/http/sticky.js';
+export type { StickyBy, StickyOptions } from '../traffic/http/sticky.js';
 export { NoAnswerError, NoServerError, type FailedAttempt } from '../traffic/http/errors.js';
 export type { FixedServers, HttpChecks, HttpServer, ServersOptions } from '../traffic/http/server-options.js';
 export type { ServerStatus } from '../traffic/http/server.js';

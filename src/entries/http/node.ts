@@ -7,7 +7,7 @@
 export { reverseProxy } from '../../traffic/http/node/reverse-proxy.js';
 export type { ReverseProxy, RunningReverseProxy } from '../../traffic/http/node/reverse-proxy.js';
 export type { ReverseProxyOptions, StickyCookie } from '../../traffic/http/node/proxy-options.js';
-export type { StickyBy } from '../../traffic/http/sticky.js';
+export type { StickyOptions } from '../../traffic/http/sticky.js';
 export type { HeaderChanges } from '../../traffic/http/node/fields.js';
 export type { ErrorPage, ProxyFailure } from '../../traffic/http/node/error-page.js';
 export { fetchListener, type FetchHandler } from '../../traffic/http/node/fetch-listener.js';

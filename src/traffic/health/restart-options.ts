@@ -24,7 +24,7 @@ export interface RestartActions {
   start(node: string): unknown;
   /**
    * Whether the server is healthy. An error or a timeout counts as unhealthy. If a call takes a quarter of the time that
-   * is left, another call starts beside it.
+   * is left, another call starts beside it, whose result counts only if it is `true`.
    */
   isHealthy(node: string): boolean | Promise<boolean>;
   /** Lets the server get requests again, undoing `drain`. @defaultValue none: the restart is assumed to undo `drain` */

@@ -241,19 +241,24 @@ export class RestartRunner {
     return (await this.#checkHealth(node, this.#durations.stepDeadlineMs)).healthy;
   }
 
-  /** Returns the first answer of `isHealthy`. An error or a timeout counts as unhealthy. */
+  /** Calls `isHealthy`, and again while that call hangs. An error or a timeout counts as unhealthy. */
   async #checkHealth(node: string, withinMs: number): Promise<Health> {
     let cancelRepeat: Cancel | undefined;
-    // The earlier calls stay in the race, since they may only be slow.
-    const ask = (callsLeft: number): Promise<boolean> =>
+    // The first call decides, since it may only be slow. A repeated call can only end the wait with a success.
+    const ask = (): Promise<boolean> =>
       new Promise((resolve, reject) => {
-        const repeat = (): void => void ask(callsLeft - 1).then(resolve, reject);
-        if (callsLeft > 1)
-          cancelRepeat = this.#clock.after(Math.max(withinMs / CALLS_PER_CHECK, MIN_REPEAT_MS), repeat);
+        const repeat = (callsLeft: number): void => {
+          cancelRepeat = this.#clock.after(Math.max(withinMs / CALLS_PER_CHECK, MIN_REPEAT_MS), () => {
+            if (callsLeft > 1) repeat(callsLeft - 1);
+            const answer = new Promise((settle) => settle(this.#actions.isHealthy(node)));
+            answer.then((isHealthy) => isHealthy === true && resolve(true)).catch(() => {});
+          });
+        };
+        repeat(CALLS_PER_CHECK - 1);
         Promise.resolve(this.#actions.isHealthy(node)).then(resolve, reject);
       });
     try {
-      const answer = await this.#withTimeout(withinMs, node, () => ask(CALLS_PER_CHECK));
+      const answer = await this.#withTimeout(withinMs, node, ask);
       if (!answer) return { healthy: false };
       const cause = failureFromResult('isHealthy', answer, this.#warnOnce) ?? undefined;
       return { healthy: cause === undefined, cause };

@@ -35,7 +35,7 @@ import {
 import { parseOrigin, SERVERS_KEYS, type FixedServers, type ServersOptions } from './server-options.js';
 import { pathChecks, ServerPool } from './server-pool.js';
 import type { ServerStatus, ServerLease } from './server.js';
-import { parseSticky, type StickyBy } from './sticky.js';
+import { parseSticky, type StickyBy, type StickyOptions } from './sticky.js';
 
 /** A function that sends requests: the global `fetch`, or one with the same signature. */
 export type Fetch = (input: string | URL | Request, init?: RequestInit) => Promise<Response>;
@@ -53,7 +53,7 @@ export interface BalancedFetchOptions extends ServersOptions {
    *
    * @defaultValue none
    */
-  readonly sticky?: StickyBy;
+  readonly sticky?: StickyBy & StickyOptions;
   /**
    * A placeholder origin for all servers, such as `http://api`. Set it if your code calls `fetch` with full URLs
    * instead of paths.

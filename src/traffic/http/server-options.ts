@@ -141,8 +141,8 @@ export interface ServersOptions extends LogOptions {
    * `ConnectionLimits` in it, requests wait in its queue while all servers are full.
    *
    * @defaultValue servers get shares of the requests by weight, and of equal servers the least busy is picked. A
-   * server that is far slower than another, or far busier than a similar one, is skipped. WebSockets and responses of
-   * unknown length count only until the response starts. Only the default follows the `priority` of endpoints
+   * server that is far slower than another, or far busier than a similar one, is skipped. WebSockets do not count, and
+   * responses of unknown length only for a minute, or until the available servers change. Only the default follows the `priority` of endpoints
    */
   readonly balancer?: Balancer<HttpRequest> | Balancer;
   /**

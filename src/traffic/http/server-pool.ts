@@ -49,6 +49,7 @@ import {
   type ServersOptions,
 } from './server-options.js';
 import { ServerSet, ServerLease, type PooledServer, type ServerStatus } from './server.js';
+import { OpenStreams, type CountedLoad } from './open-streams.js';
 import { ResponseTimes } from './response-times.js';
 import { sessionLearner, type LearnSession, type StickySettings } from './sticky.js';
 import { WeightedLeastBusy } from './weighted-least-busy.js';
@@ -132,7 +133,7 @@ export class ServerPool<Context = HttpRequest> {
   #priorities = new Map<string, number>();
   #closed: Promise<void> | undefined;
   /** The default strategy's count of the latest pick, on its way to `wrapLease`. The layers between cannot carry it. */
-  #latestLoad: Lease | undefined;
+  #latestLoad: CountedLoad | undefined;
   /**
    * Requests wait for this promise, which resolves when service discovery yields its first server list or times out. It
    * is `undefined` afterwards, and for a fixed list.
@@ -373,9 +374,10 @@ export class ServerPool<Context = HttpRequest> {
 function httpStrategy<Context>(
   sticky: StickySettings<Context> | undefined,
   clock: Clock,
-  onCounted: (load: Lease) => void,
+  onCounted: (load: CountedLoad) => void,
 ): Balancer<Context> {
-  const fallback: Balancer<Context> = new WeightedLeastBusy([], new ResponseTimes(clock), onCounted);
+  const tracking = { streams: new OpenStreams(clock), onCounted };
+  const fallback: Balancer<Context> = new WeightedLeastBusy([], new ResponseTimes(clock), tracking);
   if (sticky === undefined) return fallback;
   return new ConsistentHashing([], { key: sticky.table.key, fallback, hash: (nodes) => new RendezvousHash(nodes) });
 }

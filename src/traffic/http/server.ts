@@ -11,6 +11,7 @@ import { DRAINED, setReasons } from '../balancer/reasons.js';
 import type { HealthChecks } from '../health/health-checks.js';
 import { OpenList, type OpenListItem } from './node/open-list.js';
 import type { ListedServer } from './server-options.js';
+import type { CountedLoad } from './open-streams.js';
 
 /** The maximum number of removed servers whose URLs are remembered, so that `drain` still accepts them. */
 const MAX_REMOVED = 1000;
@@ -100,14 +101,14 @@ export class ServerLease implements OpenListItem {
   /** Called once, when the lease ends. */
   onDone: (() => void) | undefined;
   #lease: Lease | undefined;
-  readonly #load: Lease | undefined;
+  readonly #load: CountedLoad | undefined;
   readonly #recordResult: ((failed: boolean) => void) | undefined;
 
   /**
    * @param load - the default strategy's count of this attempt
    * @param recordResult - reports this attempt to outlier detection
    */
-  constructor(server: PooledServer, lease: Lease, load?: Lease, recordResult?: (failed: boolean) => void) {
+  constructor(server: PooledServer, lease: Lease, load?: CountedLoad, recordResult?: (failed: boolean) => void) {
     this.server = server;
     this.#lease = lease;
     this.#load = load;
@@ -116,17 +117,14 @@ export class ServerLease implements OpenListItem {
     server.requests++;
   }
 
-  /**
-   * Stops the default HTTP strategy from counting a response that may never end. Otherwise a restarted server, which has
-   * no such responses, would get every request.
-   */
+  /** Tells the default HTTP strategy that the response may never end; see `OpenStreams`. */
   markAsStream(): void {
-    this.#load?.done();
+    this.#load?.markAsStream();
   }
 
-  /** Like `markAsStream`, and counts as a success at once, since the way a tunnel ends is never the server's failure. */
+  /** Stops counting the attempt as load, and counts a success, since the way a tunnel ends is never the server's failure. */
   markAsTunnel(): void {
-    this.markAsStream();
+    this.#load?.done();
     this.#recordResult?.(false);
   }
 

@@ -6,7 +6,7 @@ import { cookieKey, cookiePairs, headerKey, type HttpRequest } from '../balancer
 import type { SessionTable, SessionTableOptions } from '../balancer/layers/sessions/session-table.js';
 
 /** The header or cookie that identifies a session. Requests with the same value go to the same server. */
-export type StickyBy = (
+export type StickyBy =
   | {
       /** The name of a header field. */
       readonly header: string;
@@ -14,18 +14,22 @@ export type StickyBy = (
   | {
       /** The name of a cookie in the `Cookie` field of requests. */
       readonly cookie: string;
-    }
-) &
-  Pick<SessionTableOptions<HttpRequest>, 'idleMs' | 'maxSessions' | 'whenUnavailable' | 'waitWhenFull'> & {
-    /**
-     * Whether the servers issue the session ids, as with `JSESSIONID` or `Mcp-Session-Id`. A new id in that response
-     * header, or in `Set-Cookie`, is then bound to the server that responded. Only this process knows the binding, until
-     * the session has had no open request for `idleMs`.
-     *
-     * @defaultValue false
-     */
-    readonly learn?: boolean;
-  };
+    };
+
+/** The options of sticky sessions that this process keeps in a table. `whenUnavailable` applies only with `learn`. */
+export interface StickyOptions extends Pick<
+  SessionTableOptions<HttpRequest>,
+  'idleMs' | 'maxSessions' | 'whenUnavailable' | 'waitWhenFull'
+> {
+  /**
+   * Whether the servers issue the session ids, as with `JSESSIONID` or `Mcp-Session-Id`. A new id in that response
+   * header, or in `Set-Cookie`, is then bound to the server that responded. Only this process knows the binding, until
+   * the session has had no open request for `idleMs`.
+   *
+   * @defaultValue false
+   */
+  readonly learn?: boolean;
+}
 
 /** Returns the values of a response header, given its name in lower case. */
 type ResponseFields = (name: string) => readonly string[];
@@ -37,7 +41,7 @@ export interface StickySettings<Context> {
   readonly issuedIds: ((fields: ResponseFields) => readonly string[]) | undefined;
 }
 
-const TABLE_KEYS = 'idleMs maxSessions whenUnavailable waitWhenFull';
+const TABLE_KEYS = 'idleMs maxSessions waitWhenFull';
 
 /** Validates that `sticky` names a header or a cookie. @throws InvalidOptionError unless exactly one of them is set */
 export function checkSticky(sticky: unknown): { header?: string; cookie?: string; learn: boolean } {
@@ -48,16 +52,17 @@ export function checkSticky(sticky: unknown): { header?: string; cookie?: string
 }
 
 /** Reads the option `sticky`, and warns of options that do not apply to a table. @throws InvalidOptionError */
-export function parseSticky(sticky: StickyBy, owner: LogOptions): StickySettings<HttpRequest> {
+export function parseSticky(sticky: StickyBy & StickyOptions, owner: LogOptions): StickySettings<HttpRequest> {
   const { header, cookie, learn } = checkSticky(sticky);
-  const name = header === undefined ? `sticky${learn ? ' with learn' : ''}` : 'sticky with a header';
-  checkOptionKeys(name, sticky, `header cookie learn ${TABLE_KEYS}`, owner);
+  // Compatibility: 1.0.0 accepts `whenUnavailable` beside a header, and ignores it. Such a proxy must not begin to refuse.
+  const keys = learn ? (`${TABLE_KEYS} whenUnavailable` as const) : TABLE_KEYS;
+  checkOptionKeys(`sticky ${learn ? 'with' : 'without'} learn`, sticky, `header cookie learn ${keys}`, owner);
   const key = header === undefined ? cookieKey(cookie!) : headerKey(header);
   const issuedIds = (fields: ResponseFields): readonly string[] =>
     header === undefined ? cookieValues(fields('set-cookie'), cookie!) : fields(header.toLowerCase());
   return {
     // No hash leads back to the server of an issued id, so the session must not expire while its stream is open.
-    table: { ...pickOptions(sticky, TABLE_KEYS), key, keepWhileOpen: learn },
+    table: { ...pickOptions(sticky, keys), key, keepWhileOpen: learn },
     issuedIds: learn ? issuedIds : undefined,
   };
 }

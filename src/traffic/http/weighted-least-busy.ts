@@ -2,6 +2,7 @@ import { observeLease, type Lease, type NodesLike } from '../balancer/balancer.j
 import { candidatesOf, pickByCredit } from '../balancer/candidates.js';
 import { hasEqualWeights, type Member } from '../balancer/members.js';
 import { NginxLeastConnections, type SmoothMember } from '../balancer/nginx-least-connections.js';
+import type { CountedLoad, OpenStreams } from './open-streams.js';
 import type { ResponseTimes } from './response-times.js';
 
 /**
@@ -11,6 +12,13 @@ import type { ResponseTimes } from './response-times.js';
 const OVERLOAD_FACTOR = 3;
 /** A substitute for an overloaded server must have more than this fraction of the overloaded server's weight. */
 const MIN_RELATIVE_WEIGHT = 1 / 3;
+
+/** How a pool lets its strategy stop counting the requests that stay open. */
+export interface LoadTracking {
+  readonly streams: OpenStreams;
+  /** Called with the load of each pick. */
+  readonly onCounted: (load: CountedLoad) => void;
+}
 
 /**
  * The default strategy of a server pool. Weighted round robin decides each server's share of the requests, and among
@@ -26,37 +34,40 @@ export class WeightedLeastBusy extends NginxLeastConnections {
   /** The servers whose last request failed. */
   #failingServers = new Set<Member>();
   readonly #times: ResponseTimes | undefined;
-  readonly #onCounted: ((load: Lease) => void) | undefined;
+  readonly #tracking: LoadTracking | undefined;
 
-  /**
-   * @param times - detects hung and slow servers, for which a substitute of any weight is allowed
-   * @param onCounted - gets a lease for each pick, whose `done` stops counting the request as load before it ends
-   */
-  constructor(nodes: NodesLike = [], times?: ResponseTimes, onCounted?: (load: Lease) => void) {
+  /** @param times - detects hung and slow servers, for which a substitute of any weight is allowed */
+  constructor(nodes: NodesLike = [], times?: ResponseTimes, tracking?: LoadTracking) {
     super(nodes);
     this.#times = times;
-    this.#onCounted = onCounted;
+    this.#tracking = tracking;
   }
 
   override pickNode(node: string): Lease | undefined {
-    const load = super.pickNode(node);
-    if (load !== undefined) this.#onCounted?.(load);
-    return load;
+    this.#tracking?.streams.release();
+    const lease = super.pickNode(node);
+    return lease && this.#track(lease);
   }
 
   override pick(): Lease {
     const active = this.active();
+    this.#tracking?.streams.release();
     const member =
       this.#hasEqualWeights && !this.#mayFavorFailing(active)
         ? this.leastBusyOf(this.pickView === undefined ? active : candidatesOf(this, active))
         : this.#choose(candidatesOf(this, active));
-    const load = member.lease();
-    this.#onCounted?.(load);
-    const lease = observeLease(load, (result) => {
+    const lease = observeLease(this.#track(member.lease()), (result) => {
       if (result?.failed === true) this.#failingServers.add(member);
       else if (result?.aborted !== true) this.#failingServers.delete(member);
     });
     return this.#hasEqualWeights || this.#times === undefined ? lease : this.#times.watch(member, lease);
+  }
+
+  #track(lease: Lease): Lease {
+    if (this.#tracking === undefined) return lease;
+    const load = this.#tracking.streams.track(lease);
+    this.#tracking.onCounted(load);
+    return load;
   }
 
   /** Whether plain least connections could prefer a failing server to a busy one. */
@@ -99,6 +110,8 @@ export class WeightedLeastBusy extends NginxLeastConnections {
   /** @internal */
   protected override changed(active: readonly SmoothMember[]): void {
     super.changed(active);
+    // A server that joins or returns starts level with the others.
+    this.#tracking?.streams.release(0);
     this.#hasEqualWeights = hasEqualWeights(active);
     this.#failingServers = new Set(active.filter((member) => this.#failingServers.has(member)));
   }

@@ -94,6 +94,8 @@ export class RefusedError extends QuorateError {
 
   /** How long to wait before trying again, in milliseconds; `undefined` if that is unknown. */
   readonly retryAfterMs: number | undefined;
+  /** Whether `retryAfterMs` is only an upper bound. @internal */
+  declare readonly mayEndSooner?: true;
 
   constructor(code: RefusalCode, message: string, retryAfterMs?: number) {
     const when = Number.isFinite(retryAfterMs) ? `; try again after ${Math.ceil(retryAfterMs!)} ms` : '';

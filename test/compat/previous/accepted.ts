@@ -178,22 +178,6 @@ export const ACCEPTED: readonly Accepted[] = [
   },
   {
     reason: 'corrected wrong result',
-    change: "During a probe, a breaker's refusal has no `retryAfterMs`.",
-    promise: {
-      file: 'docs/guide/resilience.md',
-      sentence: '`Retry` waits for an open breaker inside it, if that takes at most `maxBackoffMs`.',
-    },
-    provenBy: { file: 'traffic/resilience/wrap.test.ts', name: 'calls in a Retry outlast the probe of a breaker' },
-    tests: [
-      {
-        file: 'traffic/resilience/breaker/circuit-breaker.test.ts',
-        name: 'which results a breaker counts reopens when a probe hangs for `probeTimeoutMs`',
-        failsWith: 'the circuit breaker is open',
-      },
-    ],
-  },
-  {
-    reason: 'corrected wrong result',
     change: '`wrap` accepts a concurrency limit outside a rate limit, the only order that keeps the pace.',
     promise: {
       file: 'docs/guide/resilience.md',

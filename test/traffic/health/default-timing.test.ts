@@ -105,6 +105,11 @@ describe('`rollingRestart` with its defaults', () => {
     expect(await restart((call) => call > 1 || never())).toBe(2);
   });
 
+  it('ignores a repeated health request that fails while the first is still running', async () => {
+    const slowly = (clock: VirtualClock) => new Promise<boolean>((resolve) => clock.after(20_000, () => resolve(true)));
+    expect(await restart((call, clock) => (call === 1 ? slowly(clock) : Promise.reject(new Error('busy'))))).toBe(2);
+  });
+
   it('accepts a slow answer to an earlier health request', async () => {
     expect(await restart((_, clock) => new Promise((resolve) => clock.after(50_000, () => resolve(true))))).toBe(4);
   });

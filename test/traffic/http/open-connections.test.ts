@@ -68,6 +68,24 @@ describe('the default strategy', () => {
     for (let i = 0; i < 4; i++) await api.fetch('/');
     expect(sent.filter(({ server }) => server === 'b')).toHaveLength(2);
   });
+
+  it('avoids a server whose streams do not end, until they are a minute old', async () => {
+    const clock = new VirtualClock();
+    let isSlow = true;
+    const { fetch, sent } = fakeFetch((server) => new Response(isSlow && server === 'a' ? new ReadableStream() : 'ok'));
+    await using api = balancedFetch({ servers: ['a', 'b'], fetch, clock });
+    const countForA = async () => {
+      for (let i = 0; i < 10; i++) {
+        const response = await api.fetch('/');
+        if (!isSlow || sent.at(-1)!.server === 'b') await response.text();
+      }
+      return sent.splice(0).filter(({ server }) => server === 'a').length;
+    };
+    expect(await countForA()).toBe(1);
+    isSlow = false;
+    await clock.run(60_000);
+    expect(await countForA()).toBe(5);
+  });
 });
 
 it("a user's balancer counts open WebSockets", async () => {

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { LeastConnections } from 'quorate/balancer';
 import { ConnectionLimits } from 'quorate/balancer/layers';
-import { balancedFetch, type BalancedFetchOptions, type StickyBy } from 'quorate/http';
+import { balancedFetch, type BalancedFetchOptions, type StickyBy, type StickyOptions } from 'quorate/http';
 import { VirtualClock } from 'quorate/testing';
 import { catchWarnings } from '../../support/warnings.js';
 import { SmallServer } from '../health/node/small-server.js';
@@ -42,7 +42,7 @@ async function start(kind: string, options: Options) {
 }
 
 describe.each(['reverseProxy', 'balancedFetch'])('%s', (kind) => {
-  describe.each<[string, StickyBy, (id: string) => OutgoingHttpHeaders, (id: string) => Fields]>([
+  describe.each<[string, StickyBy & StickyOptions, (id: string) => OutgoingHttpHeaders, (id: string) => Fields]>([
     ['header', { header: 'Session-Id', learn: true }, (id) => ({ 'SESSION-ID': id }), (id) => ({ 'session-id': id })],
     [
       'cookie',
@@ -128,14 +128,16 @@ describe.each(['reverseProxy', 'balancedFetch'])('%s', (kind) => {
     });
 
     it.each(['another', 'refuse'] as const)('starts a session where its retry succeeds, with %s', async (mode) => {
-      const { script, ask } = await start(kind, { sticky: { ...sticky, whenUnavailable: mode } });
+      const { script, ask } = await start(kind, { sticky: { ...sticky, learn: true, whenUnavailable: mode } });
       script.push([503]);
       const first = await ask(user);
       expect([script, await ask(user)]).toEqual([[], first]);
     });
 
     it("does not retry a session's request elsewhere with `whenUnavailable: 'refuse'`", async () => {
-      const { script, ask, send } = await start(kind, { sticky: { ...sticky, whenUnavailable: 'refuse' } });
+      const { script, ask, send } = await start(kind, {
+        sticky: { ...sticky, learn: true, whenUnavailable: 'refuse' },
+      });
       await ask(user);
       script.push([503]);
       expect((await send(user)).status).toBe(503);

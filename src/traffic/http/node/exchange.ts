@@ -7,7 +7,8 @@ import { STATUS_CODES, type IncomingMessage, type InformationEvent, type ServerR
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { RequestResult } from '../../balancer/balancer.js';
-import { ABORTED } from '../../balancer/layers/attempts.js';
+import { ABORTED, FAILED } from '../../balancer/layers/attempts.js';
+import { ERROR_FIELD, isFailure } from '../failed-calls.js';
 import type { ServerLease } from '../server.js';
 import { awaitsContinue, writeHead, writeInformation, type ResponseHead } from './response-head.js';
 import { NO_BYTES, type UpstreamCall } from './upstream-call.js';
@@ -116,7 +117,10 @@ export class Exchange extends ProxiedRequest {
 
   onAnswer(head: ResponseHead, upstreamResponse: IncomingMessage): void {
     const response = this.#response;
-    if (this.isOrphaned) return this.abandon(ABORTED);
+    if (this.isOrphaned)
+      return this.abandon(
+        isFailure(head.status, upstreamResponse.headers[ERROR_FIELD] as string | undefined) ? FAILED : ABORTED,
+      );
     if (this.retryIfNeeded(head)) return;
     if (head.length === undefined) this.lease!.markAsStream();
     if (this.host.isClosing) response.shouldKeepAlive = false;

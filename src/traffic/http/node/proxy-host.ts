@@ -108,7 +108,12 @@ export class ProxyHost {
     try {
       this.agents = new Agents(agentSettings(options, this.pool));
       if (setsCookie) {
-        checkOptionKeys('sticky', sticky, `cookie learn secret ${COOKIE_KEYS}`, options);
+        checkOptionKeys(
+          'sticky',
+          sticky as StickyCookie & { learn?: false },
+          `cookie learn secret ${COOKIE_KEYS}`,
+          options,
+        );
         this.sessions = createSessions(this.pool, sticky);
         // The cast is safe: a retry uses only `pick` and the inner balancers.
         if (sticky.whenUnavailable === 'refuse') this.retryBalancer = this.sessions as unknown as Balancer<HttpRequest>;

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { ConnectionOptions } from 'node:tls';
 import type { CookieSessionsOptions } from '../../balancer/layers/sessions/cookie-sessions-options.js';
 import type { ServersOptions } from '../server-options.js';
-import type { StickyBy } from '../sticky.js';
+import type { StickyOptions } from '../sticky.js';
 import type { ErrorPage, ProxyFailure } from './error-page.js';
 import type { HeaderChanges } from './fields.js';
 
@@ -20,8 +20,6 @@ export interface StickyCookie extends Pick<
    * @defaultValue a random secret, so sessions are lost when the proxy restarts, and are not shared between proxies
    */
   readonly secret?: string | Uint8Array;
-  /** With `true`, the servers set the cookie, and the options of {@link StickyBy} apply instead. @defaultValue false */
-  readonly learn?: false;
 }
 
 /** Options of {@link reverseProxy}. */
@@ -36,7 +34,7 @@ export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
    *
    * @defaultValue none
    */
-  readonly sticky?: StickyCookie | StickyBy;
+  readonly sticky?: (StickyCookie | { readonly header: string }) & StickyOptions;
   /**
    * Whether a request stays open on its server after the client has left, until the response starts or times out. It
    * then keeps its place under `ConnectionLimits`. Set it if your servers finish their work anyway. nginx calls this

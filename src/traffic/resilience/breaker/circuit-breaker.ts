@@ -235,8 +235,8 @@ export class CircuitBreaker implements Policy {
   /**
    * Runs a task unless the circuit is open, and records the result.
    *
-   * @throws RefusedError with code `circuit-open` if the breaker refuses the call. During a probe, it has no
-   * `retryAfterMs`
+   * @throws RefusedError with code `circuit-open` if the breaker refuses the call. During a probe, `retryAfterMs`
+   * is the time until the probe times out
    * @throws any error that the task throws
    */
   run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
@@ -254,9 +254,13 @@ export class CircuitBreaker implements Policy {
   #begin<T>(task: Task<T>, signal: AbortSignal | undefined): Promise<T> {
     const pass = this.enter();
     if (pass === 0) {
+      const error = new RefusedError(
+        'circuit-open',
+        'the circuit breaker is open',
+        this.#msUntilProbe(this.#clock.now()),
+      );
       // A probe may close the circuit at any moment, long before its timeout.
-      const retryAfterMs = this.#state === 'open' ? this.#msUntilProbe(this.#clock.now()) : undefined;
-      throw new RefusedError('circuit-open', 'the circuit breaker is open', retryAfterMs);
+      throw this.#state === 'open' ? error : Object.defineProperty(error, 'mayEndSooner', { value: true });
     }
     const canShareHandlers = signal === undefined && this.#settings.slowCallMs === Infinity;
     const { succeeded, failed } = canShareHandlers

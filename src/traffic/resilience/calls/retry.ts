@@ -15,7 +15,7 @@ import { afterEffects } from '../../../base/core/outcome.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffMs, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.js';
 import { requestedWaitOf, discard, responseFailureOf, ReturnedFailure, tryClassify } from '../http-answers.js';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import { signalOf, type CallOptions, type Policy, type Task, type RefusedError } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
 import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from './repeating.js';
 
@@ -157,7 +157,8 @@ export class Retry implements Policy {
   #nextDelay(error: unknown, attempt: number, signal: AbortSignal | undefined): number | undefined {
     const requestedMs = requestedWaitOf(error, this.#clock);
     const isTooLong = requestedMs > this.#backOff.maxBackoffMs;
-    if (signal?.aborted || attempt >= this.#maxAttempts || (isTooLong && mustHonorDelay(error))) return undefined;
+    const isEarly = isTooLong && !(error as RefusedError).mayEndSooner;
+    if (signal?.aborted || attempt >= this.#maxAttempts || (isEarly && mustHonorDelay(error))) return undefined;
     if (!canRepeat(error, this.#rules) || !ignoreRejection(this.#isRetryable(error))) return undefined;
     if (!this.#budget.withdraw()) {
       this.#refused++;
@@ -165,7 +166,7 @@ export class Retry implements Policy {
     }
     recordLastError(signal, error);
     this.#retries++;
-    if (isTooLong) warnOnce(EARLY_RETRY_WARNING, 'invalid-option', () => EARLY_RETRY_WARNING);
+    if (isEarly) warnOnce(EARLY_RETRY_WARNING, 'invalid-option', () => EARLY_RETRY_WARNING);
     const delayMs = isTooLong
       ? this.#backOff.maxBackoffMs
       : requestedMs + backOffMs(this.#backOff, attempt, this.#random);

@@ -53,9 +53,9 @@ it('`hedged` gets a server ejected that hangs', async () => {
   const clock = new VirtualClock();
   const { balancer, ejected } = ejectionOf(clock, 'abc');
   const latencyOf = (node: string) => (node === 'c' ? Infinity : 10);
-  const { open } = await sendHedged(balancer, clock, { count: 3000, everyMs: 5, latencyOf });
+  const { open } = await sendHedged(balancer, clock, { count: 3000, everyMs: 2, latencyOf });
   expect(ejected).toEqual(['c']);
-  expect(open).toBeLessThan(60);
+  expect(open).toBeLessThan(100);
 });
 
 it.each([200, 5])(

@@ -163,8 +163,7 @@ describe('which results a breaker counts', () => {
     clock.advance(1000);
     void breaker.run(() => new Promise(() => {}));
     clock.advance(499);
-    await expect(breaker.run(() => 1)).rejects.toMatchObject({ code: 'circuit-open', retryAfterMs: undefined });
-    expect(breaker.status().retryAfterMs).toBe(1);
+    await expect(breaker.run(() => 1)).rejects.toMatchObject({ code: 'circuit-open', retryAfterMs: 1 });
     clock.advance(1);
     await expect(breaker.run(() => 1)).rejects.toMatchObject({ retryAfterMs: 2000 });
     clock.advance(2000);

@@ -92,6 +92,8 @@ interface StickySession {
   open: number;
   /** Whether the request that started the session is still its only one. */
   isNew: boolean;
+  /** Whether `bind` chose the server. No other server knows the session, so it is not moved. */
+  isBound: boolean;
 }
 
 /** A longer session key is stored as its hash. Keys come from clients, so this bounds the memory per session. */
@@ -185,6 +187,8 @@ export class SessionTable<Context> extends Layer<Context> {
    * Binds a session to a server, like `stick store-response` in HAProxy. Call it when a response issues a session id,
    * before the client gets that response. An existing session moves. An empty key or an unknown server is ignored. O(1).
    *
+   * While that server is down, the session's requests go to other servers, but the session moves only if it is removed.
+   *
    * @throws InvalidOptionError if the key is neither a string nor a number
    */
   bind(key: string | number | null | undefined, node: string): void {
@@ -196,6 +200,7 @@ export class SessionTable<Context> extends Layer<Context> {
     if (session.node !== node) this.#move(session, node);
     session.moveToken = undefined;
     session.isNew = false;
+    session.isBound = true;
     this.#touch(session, now);
   }
 
@@ -290,6 +295,7 @@ export class SessionTable<Context> extends Layer<Context> {
    */
   #failOver(session: StickySession, lease: Lease): Lease {
     const { node: previousNode } = session;
+    if (session.isBound && this.has(previousNode)) return lease;
     const moveToken = {};
     const defersMove = this.pickView?.isRetry === true;
     if (defersMove && this.movesOnlyIfDown && !session.isNew && this.#seemsUp(previousNode)) return lease;
@@ -319,6 +325,7 @@ export class SessionTable<Context> extends Layer<Context> {
       moveToken: undefined,
       open: 0,
       isNew: true,
+      isBound: false,
     };
     this.#sessions.set(session.key, session);
     this.#adjustCount(node, 1);

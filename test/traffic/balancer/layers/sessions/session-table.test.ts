@@ -57,6 +57,15 @@ describe('SessionTable', () => {
     expect(table.status()).toMatchObject({ started: 2, moved: 1 });
   });
 
+  it('a bound session returns with its node, and moves only if that node is removed', () => {
+    const { table, pick } = tableOf(['a', 'b']);
+    table.bind('x', 'b');
+    table.setAvailable('b', false);
+    expect([pick('x'), table.nodeOf('x')]).toEqual(['a', 'b']);
+    table.remove('b');
+    expect([pick('x'), table.nodeOf('x')]).toEqual(['a', 'a']);
+  });
+
   it('`bind` ignores an empty key and an unknown node, and respects `maxSessions`', () => {
     const { table } = tableOf(['a'], { maxSessions: 2 });
     for (const key of ['', null, undefined]) table.bind(key, 'a');
