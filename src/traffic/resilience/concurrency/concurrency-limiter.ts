@@ -154,9 +154,10 @@ export class ConcurrencyLimiter implements Policy {
 /** The default `isDrop`: whether an error is a timeout, or shows that the server is overloaded. */
 function isOverload(error: unknown, signal: AbortSignal | undefined): boolean {
   if (signal?.aborted === true) return isOutOfTime(signal);
+  if (isResourceExhausted(error)) return false;
+  if ([503, 504].includes(statusOf(error) ?? 0)) return true;
   const code = quorateCauseOf(error)?.code;
-  if (code !== undefined) return ['timeout', 'time-limit', 'overloaded'].includes(code) && !isResourceExhausted(error);
+  if (code !== undefined) return ['timeout', 'time-limit', 'overloaded'].includes(code);
   const causes = causesOf(error);
-  if (isResourceExhausted(error) || causes.some(failedBeforeSending)) return false;
-  return causes.some(({ name }) => name === 'TimeoutError') || [503, 504].includes(statusOf(error) ?? 0);
+  return causes.some(({ name }) => name === 'TimeoutError') && !causes.some(failedBeforeSending);
 }
