@@ -290,14 +290,16 @@ export class FleetCache<Value> implements AsyncDisposable {
 
   /**
    * Stops serving other members, which then load this member's keys themselves. First waits up to three seconds for
-   * unconfirmed deletes, and reports `unreachable` if any remain. Afterwards `fetch` always calls `load`, and `delete`
-   * and `clear` report `closed`. Safe to call twice.
+   * unconfirmed deletes, and reports `unreachable` if any remain. A member for which a large backlog is left after one
+   * second clears its whole cache instead. Afterwards `fetch` always calls `load`, and `delete` and `clear` report
+   * `closed`. Safe to call twice.
    */
   async close(): Promise<void> {
     await (this.#closed ??= this.#close());
   }
 
   async #close(): Promise<void> {
+    this.#invalidator.prepareClose();
     const isConfirmed = (): boolean => this.#invalidations === 0 && this.#invalidator.isConfirmed;
     const hasWaited = !isConfirmed() && (await this.#waits.untilOrTimeout(isConfirmed, () => {}));
     const problem =

@@ -12,6 +12,8 @@ import { MAX_KEYS, Outbox, type Keys } from './outbox.js';
  * members.
  */
 const MAX_UNLISTED = 100;
+/** How long a closing cache sends a backlog key by key. The rest of its three seconds is for two rounds of clears. */
+const CLOSING_BACKLOG_MS = 1000;
 
 /** Options of {@link Invalidator}. */
 interface InvalidatorOptions {
@@ -39,6 +41,7 @@ export class Invalidator {
    */
   readonly #deleteCountAtLeave = new Map<NodeId, number>();
   #hasMembers = false;
+  #urgentAt = Infinity;
 
   constructor(options: InvalidatorOptions) {
     this.#options = options;
@@ -90,6 +93,11 @@ export class Invalidator {
     if (!isListed && outbox.failure !== null) this.#options.onError(outbox.failure.error);
   }
 
+  /** Announces `close`. A backlog that is still large a second from now is replaced by a clear. */
+  prepareClose(): void {
+    this.#urgentAt = this.#options.clock.now() + CLOSING_BACKLOG_MS;
+  }
+
   close(): void {
     for (const outbox of [...this.#members.values(), ...this.#unlistedPeers.values()]) outbox.close();
   }
@@ -115,6 +123,7 @@ export class Invalidator {
       clock,
       random,
       request: (keys) => sendDelete(id, keys),
+      isUrgent: () => clock.now() >= this.#urgentAt,
       onIdle: () => onSettled?.(),
       onError: (error) => {
         if (this.#members.get(id) === outbox) return onError(error);

@@ -3,8 +3,12 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { backOffMs, deferred, sleep, withTimeout, type Deferred } from '../../../base/waiting/index.js';
 
-/** The most keys in one request. A peer that has missed more deletes than this clears its whole cache instead. */
+/** A peer that has missed more deletes than this clears its whole cache instead. */
 export const MAX_KEYS = 1000;
+/** The approximate size of a full request, which a link of 2 Mbit/s carries well within the default timeout. */
+const REQUEST_BYTES = 256 * 1024;
+/** What a key adds to a request besides its characters. */
+const KEY_OVERHEAD_BYTES = 3;
 /** A peer that responds clears its whole cache only if more keys than this are waiting. */
 const MAX_PENDING = 1_000_000;
 /** The shorter wait for a peer that has timed out before. It is enough for a nearby peer that has recovered. */
@@ -30,6 +34,8 @@ interface OutboxOptions {
   readonly random: (() => number) | undefined;
   /** Asks the peer to delete keys, and resolves when the peer confirms. */
   readonly request: (keys: readonly string[] | null) => Promise<unknown>;
+  /** Whether time is running out, so that a clear replaces keys that need several requests. */
+  readonly isUrgent: () => boolean;
   readonly onError: (error: unknown) => void;
   /** Called when no attempt is running any more. */
   readonly onIdle: () => void;
@@ -109,9 +115,10 @@ export class Outbox {
 
   /** Sends the keys in batches, and resolves with `null` when the peer has confirmed all. */
   async #attempt(keys: readonly string[] | null): Promise<Failure | null> {
-    const { clock } = this.#options;
-    for (let sent = 0, repeats = 0, batchSize = MAX_KEYS; sent < (keys?.length ?? 1);) {
-      const batch = keys && keys.slice(sent, sent + batchSize);
+    const { clock, isUrgent } = this.#options;
+    for (let sent = 0, repeats = 0, batchSize = Infinity; sent < (keys?.length ?? 1);) {
+      const batch = keys && nextBatch(keys, sent, batchSize);
+      if (keys !== null && sent + batch!.length < keys.length && isUrgent()) return this.#attempt(null);
       const failure = await this.#request(batch);
       const isOverloaded = isQuorateError(failure?.error, 'overloaded') && this.#failure === null;
       if (failure === null) {
@@ -142,4 +149,12 @@ export class Outbox {
       return { error };
     }
   }
+}
+
+/** Returns the keys from `start` on that fill one request: at least one, and at most `maxCount`. */
+function nextBatch(keys: readonly string[], start: number, maxCount: number): readonly string[] {
+  const limit = Math.min(keys.length, start + maxCount);
+  let end = start;
+  for (let bytes = 0; end < limit && bytes < REQUEST_BYTES; end++) bytes += keys[end]!.length + KEY_OVERHEAD_BYTES;
+  return keys.slice(start, end);
 }
