@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { ignoreRejection } from '../../base/core/callback-results.js';
-import { checkSignal, soon } from '../../base/waiting/index.js';
+import { checkSignal } from '../../base/waiting/index.js';
 import { CachedTime } from './cached-time.js';
 import { EvictionQueue } from './eviction-queue.js';
 import { Entry, type EvictionPolicy } from './entry.js';
@@ -65,10 +65,13 @@ export class Cache<Key, Value> {
     this.#reportStoreError = reporter(options, 'a cache could not keep a value that it loaded');
     this.#time = new CachedTime(clock);
     this.#policy = settings.createPolicy();
-    this.#evicted =
-      onEvict === undefined ? null : new EvictionQueue(onEvict, reporter(options, "a cache's onEvict failed"));
+    const report = reporter(options, "a cache's onEvict failed");
+    const isCached = (key: Key, value: Value): boolean => this.#entries.get(key)?.value === value;
+    const evicted = onEvict === undefined ? null : new EvictionQueue({ onEvict, report, clock, isCached });
     const [store, discard] = [this.#storeLoaded.bind(this), this.#discardLoaded.bind(this)];
-    this.#loads = load === undefined ? null : new SharedLoads({ load, timeoutMs, maxLoads, clock, store, discard });
+    this.#evicted = evicted;
+    this.#loads =
+      load === undefined ? null : new SharedLoads({ load, timeoutMs, maxLoads, clock, store, discard, evicted });
   }
 
   /** Returns the cached value of a key; `undefined` if it is missing or has expired. It never calls `load`. */
@@ -80,6 +83,7 @@ export class Cache<Key, Value> {
       return entry.value as Value | undefined;
     }
     this.#misses++;
+    this.#policy.miss?.(key, true);
     if (entry !== undefined && this.#evicted !== null) this.#releaseExpired(entry);
     return undefined;
   }
@@ -87,6 +91,7 @@ export class Cache<Key, Value> {
   /** Whether `get` would return a value: false if it has expired, or for a "not found". It does not count as a use. */
   has(key: Key): boolean {
     const entry = this.#entries.get(key);
+    if (entry === undefined) this.#policy.miss?.(key, false);
     return entry?.value !== undefined && this.#staleMsOf(entry) < 0;
   }
 
@@ -127,6 +132,7 @@ export class Cache<Key, Value> {
       return value;
     }
     this.#misses++;
+    this.#policy.miss?.(key, true);
     if (ignoreRejection(this.#options.mayExist?.(key)) === false) return undefined;
     let load: Load<Key, Value> | undefined;
     try {
@@ -163,7 +169,8 @@ export class Cache<Key, Value> {
   delete(key: Key): boolean {
     this.#loads?.invalidate(key);
     const entry = this.#entries.get(key);
-    if (entry !== undefined) this.#remove(entry, 'delete');
+    if (entry === undefined) this.#policy.forget?.(key);
+    else this.#remove(entry, 'delete');
     this.#evicted?.flush();
     return entry !== undefined;
   }
@@ -251,7 +258,7 @@ export class Cache<Key, Value> {
   #storeLoaded(load: Load<Key, Value>, value: Value | undefined, loadMs: number): void {
     const { key } = load;
     const isHeld = this.#evicted !== null && this.#entries.get(key)?.value === value;
-    // The loader returned `previous`, but `onEvict` has released that value meanwhile.
+    // The loader returned `previous`, but that value has left meanwhile, so `onEvict` gets it.
     if (this.#evicted !== null && !isHeld && value !== undefined && value === load.previous) return;
     let isStored = false;
     try {
@@ -262,18 +269,11 @@ export class Cache<Key, Value> {
       this.#reportStoreError(error, key);
     }
     if (!isStored && !isHeld) this.#discardLoaded(load, value);
-    this.#evicted?.flush();
   }
 
-  /** Passes a loaded value that was not stored to `onEvict`, after the waiting callers have received it. */
+  /** Passes a loaded value that was not stored to `onEvict`. */
   #discardLoaded({ key, previous }: Load<Key, Value>, value: Value | undefined): void {
-    const evicted = this.#evicted;
-    if (evicted === null || value === undefined || value === previous) return;
-    if (value === this.#entries.get(key)?.value) return;
-    soon(this.#settings.clock, () => {
-      if (value !== this.#entries.get(key)?.value) evicted.add(value, key, 'discard');
-      evicted.flush();
-    });
+    if (value !== previous && value !== this.#entries.get(key)?.value) this.#evicted?.add(value, key, 'discard');
   }
 
   /** Stores a value, and returns whether it fits. If not, the key's old value is removed. */
@@ -283,7 +283,8 @@ export class Cache<Key, Value> {
     const freshUntil = ttlMs === Infinity ? null : this.#time.now() + ttlMs;
     const existing = this.#entries.get(key);
     if (size > maxBytes) {
-      if (existing !== undefined) this.#remove(existing, 'set');
+      if (existing === undefined) this.#policy.forget?.(key);
+      else this.#remove(existing, 'set');
       return false;
     }
     if (existing !== undefined && existing.value !== value) this.#release(existing, 'set');

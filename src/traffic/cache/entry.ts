@@ -22,6 +22,8 @@ export class Entry {
   loadMs = 0;
   /** A number for the eviction policy's own use. In a new entry it may have any value. */
   hash = 0;
+  /** Whether the entry was stored after a miss of its key. Only the default policy uses it. @internal */
+  isRefill = false;
 }
 
 /** Chooses which entry a full cache evicts. The cache calls it whenever an entry is added, used or removed. */
@@ -32,6 +34,10 @@ export interface EvictionPolicy {
   touch(entry: Entry): void;
   /** Called instead of `touch` when an entry is replaced, with the change of its size. @internal */
   touchReplaced?(entry: Entry, addedBytes: number): void;
+  /** Called when a read finds no usable value; `isUse` is false for `has`. @internal */
+  miss?(key: unknown, isUse: boolean): void;
+  /** Called when a key that has no entry is deleted. @internal */
+  forget?(key: unknown): void;
   /** Called when an entry is deleted or has expired. */
   remove(entry: Entry): void;
   /**

@@ -2,15 +2,18 @@
  * The default eviction policy: SIEVE for as long as it does not lose against LRU.
  *
  * The policy tracks exactly which keys an LRU cache with the same limits would hold. That cache differs from the real
- * one in two sets. A _ghost_ is a key that only LRU would hold, and a request for it is a lost hit. An _extra_ is an
+ * one in two sets. A _ghost_ is a key that only LRU would hold, and each read of it is a lost hit. An _extra_ is an
  * entry that only the real cache holds, and a read of it is a gained hit. The _credit_ is the gains minus the losses,
- * plus a small allowance for each miss of LRU.
+ * plus a small allowance for each read that LRU misses. Writes earn nothing.
  *
- * An eviction leaves a ghost only if the credit covers all ghosts, and a ghost loses at most one hit. On any sequence of
- * reads, the cache therefore misses no more often than LRU plus the allowance.
+ * An eviction leaves a ghost only if the credit covers all ghosts, and only of a _refill_: an entry that was stored after
+ * a miss of its key. The program will probably store that key again after its next miss, so the ghost loses one hit. If
+ * every miss is refilled, the cache therefore misses no more often than LRU plus the allowance. Any other entry, such
+ * as a session that is written at login, could lose all its future hits, and so stays at least as long as in LRU.
  */
 import { Entry, type EvictionPolicy } from './entry.js';
 import { RecencyHeap } from './recency-heap.js';
+import { RecentMisses } from './recent-misses.js';
 import { Sieve } from './sieve.js';
 
 /** The credit for each miss of LRU, which lets SIEVE try again after a loss. */
@@ -36,6 +39,7 @@ export class GuardedSieve implements EvictionPolicy {
   readonly #lru = new RecencyHeap();
   readonly #extras = new RecencyHeap();
   readonly #ghosts = new Map<unknown, Entry>();
+  readonly #misses = new RecentMisses();
   #lruBytes = 0;
   /**
    * The mark of the latest use, which is always odd. So a hit records its order and SIEVE's flag with one write to
@@ -51,24 +55,36 @@ export class GuardedSieve implements EvictionPolicy {
   }
 
   add(entry: Entry): void {
-    const ghost = this.#ghosts.get(entry.key);
-    if (ghost === undefined) this.#earn(ALLOWANCE);
-    else {
-      this.#credit -= LOSS;
-      this.#ghosts.delete(ghost.key);
-      this.#removeFromLru(ghost);
-    }
+    this.forget(entry.key);
+    entry.isRefill = this.#misses.take(entry.key);
     this.#sieve.add(entry);
     this.#addToLru(entry, (this.#lastUse += 2) - 1); // an even mark, because SIEVE does not count this as a use
   }
 
   touch(entry: Entry): void {
     if (entry.mark > this.#horizon) entry.mark = this.#lastUse += 2;
-    else this.#useExtra(entry, 1 + ALLOWANCE);
+    else if (entry.isRefill) this.#useExtra(entry, 1 + ALLOWANCE); // LRU would miss, and the program would refill it
+  }
+
+  miss(key: unknown, isUse: boolean): void {
+    const ghost = this.#ghosts.get(key);
+    if (ghost !== undefined) this.#lose(ghost);
+    if (!isUse) return;
+    this.#misses.add(key);
+    if (ghost === undefined) this.#earn(ALLOWANCE);
+    else ghost.mark = this.#lastUse += 2;
+  }
+
+  forget(key: unknown): void {
+    const ghost = this.#ghosts.get(key);
+    if (ghost === undefined) return;
+    this.#ghosts.delete(key);
+    this.#removeFromLru(ghost);
   }
 
   /** A write gains no hit. In particular, keeping an extra was useless if it had to be loaded again. */
   touchReplaced(entry: Entry, addedBytes: number): void {
+    if (this.#misses.take(entry.key)) entry.isRefill = true;
     if (entry.mark <= this.#horizon) return this.#useExtra(entry, 0);
     entry.mark = this.#lastUse += 2;
     this.#lruBytes += addedBytes;
@@ -82,22 +98,34 @@ export class GuardedSieve implements EvictionPolicy {
   }
 
   evict(): Entry {
-    if (this.#ghosts.size + 1 > this.#credit) {
-      while (this.#extras.size === 0) this.#evictFromLru();
-      const oldest = this.#extras.oldest();
-      this.remove(oldest);
-      return oldest;
-    }
+    if (this.#ghosts.size + 1 > this.#credit) return this.#evictOldest();
     const entry = this.#sieve.evict();
     if (entry.mark <= this.#horizon) this.#extras.remove(entry);
     else if (this.#extras.size === 0 && entry === this.#lru.oldest()) this.#removeFromLru(entry); // LRU agrees
-    else this.#leaveGhost(entry);
+    else if (entry.isRefill) this.#leaveGhost(entry);
+    else {
+      this.#sieve.add(entry);
+      return this.#evictOldest();
+    }
     return entry;
+  }
+
+  #evictOldest(): Entry {
+    while (this.#extras.size === 0) this.#evictFromLru();
+    const oldest = this.#extras.oldest();
+    this.remove(oldest);
+    return oldest;
   }
 
   #earn(credit: number): void {
     const maxCredit = Math.max(MAX_CREDIT * this.#lru.size, this.#ghosts.size);
     this.#credit = Math.min(this.#credit + credit, maxCredit);
+  }
+
+  /** A second loss shows that the ghost was not refilled. Others may lose many hits too, so all credit is gone. */
+  #lose(ghost: Entry): void {
+    this.#credit = (ghost.isRefill ? this.#credit : Math.min(this.#credit, 0)) - LOSS;
+    ghost.isRefill = false;
   }
 
   #useExtra(entry: Entry, credit: number): void {
@@ -113,6 +141,7 @@ export class GuardedSieve implements EvictionPolicy {
     ghost.size = entry.size;
     ghost.mark = entry.mark;
     ghost.value = GHOST;
+    ghost.isRefill = true;
     this.#lru.replace(entry, ghost);
     this.#ghosts.set(ghost.key, ghost);
   }

@@ -63,8 +63,9 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   /**
    * The eviction policy: `Sieve`, `Lru`, `WTinyLfu`, or a custom class.
    *
-   * @defaultValue SIEVE with a fallback to LRU: it has more hits than LRU if some keys stay popular, and otherwise at
-   * most about 3 % more misses. It remembers some evicted keys, up to half as many as there are entries
+   * @defaultValue SIEVE with a fallback to LRU: it has more hits than LRU if some keys stay popular, and at most about
+   * 3 % more misses if each miss is followed by a load or a `set`. A key that is set without a miss stays at least as
+   * long as in LRU. The policy remembers up to 1,024 missed keys, and half as many evicted keys as there are entries
    */
   readonly policy?: EvictionPolicyClass;
   /**
@@ -73,6 +74,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    *
    * It runs after the change is complete, so it may use the cache. If it throws or rejects, the error goes to
    * `onError`. An expired value leaves when `get` finds it past its stale periods, or when it is replaced or evicted.
+   * If a load removes a value, or has it as `previous`, the call waits until the load's callers have their result.
    *
    * @defaultValue none
    */

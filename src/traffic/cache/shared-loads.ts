@@ -5,6 +5,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { describeValue, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { mayLoseTimers } from '../../base/core/system.js';
 import { Deadlines, deferred, watchTimeout, holdRequest } from '../../base/waiting/index.js';
+import type { EvictionQueue } from './eviction-queue.js';
 import type { LoadContext, Loader } from './options.js';
 
 /** One load of a key, shared by all waiting callers. It is also the context passed to the loader. */
@@ -24,6 +25,8 @@ export class Load<Key, Value> implements LoadContext {
   isReported = false;
   /** Set when its last caller cancels: see `SharedLoads.#abandoned`. */
   ticket: symbol | undefined;
+  /** Lets `onEvict` have `previous`, which the loader may use or return until the load ends. */
+  releasePrevious: Cancel | undefined;
   #controller: AbortController | null = null;
   #aborted: { readonly reason: unknown } | null = null;
 
@@ -63,6 +66,8 @@ interface SharedLoadsOptions<Key, Value> {
   readonly store: (load: Load<Key, Value>, value: Value | undefined, tookMs: number) => void;
   /** Called instead of `store` if the value may be outdated or incomplete. */
   readonly discard: (load: Load<Key, Value>, value: Value | undefined) => void;
+  /** `null` without `onEvict`. */
+  readonly evicted: EvictionQueue<Key, Value> | null;
 }
 
 /**
@@ -149,6 +154,7 @@ export class SharedLoads<Key, Value> {
     const { clock, maxLoads, timeoutMs } = this.#options;
     if (this.#inFlight.size >= maxLoads) throw new OverloadedError('the number of running loads', maxLoads);
     const load = new Load(key, previous, clock.now());
+    if (previous !== undefined) load.releasePrevious = this.#options.evicted?.hold(key, previous);
     this.started++;
     this.#current.set(key, load);
     this.#inFlight.add(load);
@@ -158,15 +164,16 @@ export class SharedLoads<Key, Value> {
   }
 
   async #run(load: Load<Key, Value>): Promise<void> {
-    const { load: loader, store, discard, clock } = this.#options;
+    const { load: loader, store, discard, clock, evicted } = this.#options;
     const { key, startedAt } = load;
     try {
       const value = await loader(key, load, load.previous);
       const mayStore = this.#mayStore(load);
       if (this.#end(load)) load.result.resolve(value);
-      if (!mayStore) return discard(load, value);
-      this.#abandoned.delete(key);
-      store(load, value, clock.now() - startedAt);
+      if (mayStore) this.#abandoned.delete(key);
+      const finish = (): void => (mayStore ? store(load, value, clock.now() - startedAt) : discard(load, value));
+      if (evicted === null) finish();
+      else evicted.deliver(value, finish);
     } catch (error) {
       this.#fail(load, error);
     }
@@ -220,6 +227,7 @@ export class SharedLoads<Key, Value> {
     if (this.#current.get(load.key) === load) this.#current.delete(load.key);
     this.#deadlines.delete(load);
     load.releaseRequest();
+    load.releasePrevious?.();
     return this.#inFlight.delete(load);
   }
 }
