@@ -30,6 +30,12 @@ const MAX_SUSPECTS = 16;
  */
 const attemptQueues = /* @__PURE__ */ sharedWeakMap<StreamLink, Promise<unknown>>('attemptQueues');
 
+/** Removes the crash counts from a commit's note, for an engine that knows that its author has not crashed. */
+export function withoutCrashes(note: string | undefined): string | undefined {
+  if (note === undefined || !/^\{.*"(crashes|strikes)":/.test(note)) return note;
+  return JSON.stringify({ ...(JSON.parse(note) as CommitMetadata), crashes: undefined, strikes: undefined });
+}
+
 /**
  * A crashed process cannot report its crash. So each run (one consumer's ownership of a partition) that starts on a
  * backlog increments a stored crash count in advance, and clears it after making progress. After repeated crashes,

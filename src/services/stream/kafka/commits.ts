@@ -3,6 +3,7 @@
  * each commit's metadata.
  */
 import type { Assignment, StreamInfo } from '../engine.js';
+import type { KafkaAdmin } from './client.js';
 import { entryOf, type Topics } from './topics.js';
 
 /**
@@ -31,6 +32,16 @@ export interface KafkaCommit {
   readonly member?: string;
 }
 
+/** A partition's commit as Kafka stores it. */
+export interface OffsetCommit {
+  readonly partition: number;
+  readonly offset: string;
+  readonly metadata: string;
+}
+
+/** Kafka's response to a request for the offsets of one topic. */
+export type FetchedOffsets = Awaited<ReturnType<KafkaAdmin['fetchOffsets']>>;
+
 export function toMetadata({ token, seek, isCopy, note, owner, member, starts }: KafkaCommit): string {
   const fits = String(starts).length <= MAX_STARTS_LENGTH;
   return JSON.stringify({ quorate: 1, token, seek, isCopy, note, owner, member, starts: fits ? starts : undefined });
@@ -50,8 +61,21 @@ export async function readCommits(
   group: string,
   signal?: AbortSignal,
 ): Promise<readonly KafkaCommit[]> {
-  const request = { groupId: topics.groupIds.idOf(stream, group), topics: [stream.name] };
-  const [topic] = await topics.callAdmin(stream, signal, (admin) => admin.fetchOffsets(request));
+  return parseCommits(stream, await fetchOffsets(topics, stream, topics.groupIds.idOf(stream, group), signal));
+}
+
+/** Fetches a group's offsets through the admin client. */
+export function fetchOffsets(
+  topics: Topics,
+  stream: StreamInfo,
+  groupId: string,
+  signal?: AbortSignal,
+): Promise<FetchedOffsets> {
+  return topics.callAdmin(stream, signal, (admin) => admin.fetchOffsets({ groupId, topics: [stream.name] }));
+}
+
+/** Returns a group's commits, indexed by partition. */
+export function parseCommits(stream: StreamInfo, [topic]: FetchedOffsets): readonly KafkaCommit[] {
   const commits = Array.from({ length: stream.partitions }, (_, partition) => {
     const { offset, metadata } = entryOf(topic?.partitions ?? [], partition);
     return { ...fromMetadata(metadata), offset: Number(offset) < 0 ? null : Number(offset) };

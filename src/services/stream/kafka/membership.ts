@@ -1,15 +1,18 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { linkAbort, sleepInBackground, retryForever, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import type { RetryOptions } from '../../../base/waiting/index.js';
-import { unavailableError } from '../../../io/client/errors.js';
 import { ShardFailures } from '../../shards/failures.js';
 import type { GroupMember, StreamInfo } from '../engine.js';
 import { isLossOfRecords } from '../errors.js';
+import { withoutCrashes } from '../groups/crash-detector.js';
+import { brokerFactoryOf } from './broker-link.js';
+import { parseCommits, toMetadata, type KafkaCommit } from './commits.js';
+import { ConsumerGroupSession } from './consumer-group-session.js';
 import { createReader, type PartitionReader } from './direct-reader.js';
-import { fromKafka, layoutChanged } from './errors.js';
+import { ignoreKafkaError, layoutChanged } from './errors.js';
+import { GroupLoop } from './group-loop.js';
+import type { GroupSession, SessionContext } from './group-session.js';
 import { OwnedPartition, type PartitionOwner } from './owned-partition.js';
-import { readCommits, toMetadata, type KafkaCommit } from './commits.js';
-import { ConsumerSession } from './session.js';
 import { usesAllPartitions, type Topics } from './topics.js';
 
 /** The group that a {@link KafkaMembership} joins, and its dependencies. */
@@ -24,8 +27,8 @@ interface MembershipContext {
 }
 
 /**
- * One consumer in a Kafka group. It fetches nothing, so that neither a slow handler nor a moved leader disturbs its
- * heartbeats.
+ * One consumer in a Kafka group. It works on the partitions that its session is assigned, while the session's lease
+ * lasts.
  */
 export class KafkaMembership implements PartitionOwner {
   readonly name: string;
@@ -43,9 +46,9 @@ export class KafkaMembership implements PartitionOwner {
   readonly #leaseWakeUp: WakeablePause;
   readonly #failures: ShardFailures;
   readonly #sessionLoop: Promise<unknown>;
-  /** The partitions whose last commit the broker has acknowledged. */
-  readonly #acknowledgedPartitions = new Set<number>();
-  #session: ConsumerSession | undefined;
+  #session: GroupSession | undefined;
+  /** The id that the member had when its last session failed. */
+  #formerMemberId: string | undefined;
   #assignedPartitions: readonly number[] = [];
   #validUntil = -Infinity;
   #pendingRead: Promise<readonly KafkaCommit[]> | undefined;
@@ -107,17 +110,12 @@ export class KafkaMembership implements PartitionOwner {
    * request.
    */
   readCommits(): Promise<readonly KafkaCommit[]> {
-    const { topics, stream, group } = this.#context;
-    return (this.#pendingRead ??= readCommits(topics, stream, group).finally(() => (this.#pendingRead = undefined)));
+    return (this.#pendingRead ??= this.#readCommits(this.#session!).finally(() => (this.#pendingRead = undefined)));
   }
 
-  async commit(partition: number, commit: KafkaCommit): Promise<void> {
+  commit(partition: number, commit: KafkaCommit): Promise<void> {
     const metadata = toMetadata({ ...commit, owner: this.member.id, member: this.memberId });
-    const offsets = [{ topic: this.#context.stream.name, partition, offset: String(commit.offset), metadata }];
-    this.#acknowledgedPartitions.delete(partition);
-    await this.#session?.consumer.commitOffsets(offsets).catch((error: unknown) => Promise.reject(fromKafka(error)));
-    // A crashing kafkajs consumer resolves without sending the request.
-    if (!this.#acknowledgedPartitions.has(partition)) throw unavailableError('Kafka', 'the consumer has stopped');
+    return this.#session!.commit({ partition, offset: String(commit.offset), metadata });
   }
 
   /** Waits up to `drainMs` for the work on its partitions to end, and leaves the group. */
@@ -126,10 +124,34 @@ export class KafkaMembership implements PartitionOwner {
   }
 
   async #close(): Promise<void> {
-    const released = Promise.all(Array.from(this.ownedPartitions.values(), (owned) => owned.release()));
-    await waitAtMost({ clock: this.retryOptions.clock, timeoutMs: this.member.drainMs }, released);
+    await this.#drain();
     this.#closed.abort(new ClosedError('the consumer'));
     await Promise.all([this.#sessionLoop, this.reader.close?.()]);
+  }
+
+  /** Ends the work on all partitions, and gives up those on which it outlasts `drainMs`. */
+  async #drain(): Promise<void> {
+    const { joins } = this;
+    const busy = new Set(this.ownedPartitions.values());
+    const released = Promise.all(Array.from(busy, (owned) => owned.release().then(() => busy.delete(owned))));
+    await waitAtMost({ clock: this.retryOptions.clock, timeoutMs: this.member.drainMs }, released);
+    if (this.joins === joins) for (const owned of busy) owned.lose('its handlers did not finish within drainMs');
+  }
+
+  /**
+   * Reads the commits. An owner that loses a partition to a rebalance or an outage cannot clear the crash that it has
+   * counted in advance. If that owner is still in the group, it has not crashed, so the count is dropped here.
+   */
+  async #readCommits(session: GroupSession): Promise<readonly KafkaCommit[]> {
+    const commits = parseCommits(this.#context.stream, await session.fetchOffsets());
+    const alive = new Set([this.memberId, this.#formerMemberId ?? this.memberId]);
+    const isInDoubt = ({ note, member }: KafkaCommit, partition: number): boolean =>
+      this.ownedPartitions.has(partition) && !alive.has(member ?? '') && withoutCrashes(note) !== note;
+    if (commits.some(isInDoubt))
+      for (const id of (await ignoreKafkaError(/DoesNotSupportApiKey/, session.fetchMemberIds())) ?? []) alive.add(id);
+    return commits.map((commit) =>
+      alive.has(commit.member ?? '') ? { ...commit, note: withoutCrashes(commit.note) } : commit,
+    );
   }
 
   /** Whether all assigned partitions keep failing here, and another process could take them. */
@@ -142,70 +164,66 @@ export class KafkaMembership implements PartitionOwner {
 
   /** Runs one Kafka session. @throws the error that ended it */
   async #runSession(): Promise<void> {
-    const { topics, stream, group } = this.#context;
     const { clock } = this.retryOptions;
     while (this.joins > 0 && (await this.#shouldYieldPartitions()))
       await sleepInBackground(clock, this.member.ttlMs, this.#closed.signal);
     this.#closed.signal.throwIfAborted();
-    const session = (this.#session = new ConsumerSession(
-      topics,
-      topics.groupIds.idOf(stream, group),
-      this.member.ttlMs,
-    ));
+    const session = (this.#session = this.#startSession());
     const sessionEnd = new AbortController();
     const unlink = linkAbort(sessionEnd, [session.signal, this.#closed.signal]);
-    this.#listen(session);
-    session.start(stream.name);
     for (; !sessionEnd.signal.aborted; this.checkSession())
       await this.#leaseWakeUp.wait(
         this.ownedPartitions.size === 0 ? Infinity : this.#validUntil - clock.now(),
         sessionEnd.signal,
       );
     unlink();
-    this.isRebalancing = true;
-    this.#setOwned([], 'the consumer has left the group');
+    this.#loseAll('the consumer has left the group');
+    if (this.memberId !== '') this.#formerMemberId = this.memberId;
     await session.close();
     throw sessionEnd.signal.reason;
   }
 
-  #listen(session: ConsumerSession): void {
-    const { stream } = this.#context;
-    const { clock } = this.retryOptions;
-    let answeredAt = -Infinity;
-    /** Extends the lease. @param since - a time before the acknowledged request was sent */
-    const renew = (since: number): void => {
-      this.checkSession();
-      answeredAt = clock.now();
-      this.#validUntil = since + this.member.ttlMs;
-      if (answeredAt < this.#validUntil)
-        this.#setOwned(this.#assignedPartitions, 'Kafka has given it to another consumer');
-      this.#leaseWakeUp.wake();
+  #startSession(): GroupSession {
+    const { topics, stream, group, retryOptions } = this.#context;
+    const context: SessionContext = {
+      ...{ topics, stream, retryOptions, member: this.member, groupId: topics.groupIds.idOf(stream, group) },
+      onIdentified: (memberId) => (this.memberId = memberId),
+      onAssigned: (partitions, validUntil) => this.#assign(partitions, validUntil),
+      onConfirmed: (validUntil) => this.#renew(validUntil),
+      onExpelled: (reason) => this.#loseAll(reason),
+      drain: () => {
+        this.isRebalancing = true;
+        return this.#drain();
+      },
     };
-    session.on('group_join', ({ memberId, memberAssignment }) => {
-      const partitions = memberAssignment[stream.name] ?? [];
-      session.consumer.pause([{ topic: stream.name, partitions }]);
-      this.#assignedPartitions = partitions.filter((partition) => partition < stream.partitions);
-      if (this.#assignedPartitions.length < partitions.length && usesAllPartitions(stream.name))
-        this.member.report(layoutChanged(stream, 'more'));
-      this.#pendingRead = undefined;
-      this.memberId = memberId;
-      this.joins++;
-      this.isRebalancing = false;
-      renew(clock.now());
-      this.updateWork();
-    });
-    // A heartbeat's send time is unknown, but it was sent after the previous response.
-    session.on('heartbeat', () => renew(answeredAt));
-    // kafkajs rejoins the group without waiting for handlers. If a partition stays assigned here, its handlers can
-    // still finish and commit under the group's new generation.
-    session.on('rebalancing', () => {
-      this.isRebalancing = true;
-      this.updateWork();
-    });
-    session.on('commit_offsets', ({ topics }) => {
-      for (const { partition } of topics.flatMap(({ partitions }) => partitions))
-        this.#acknowledgedPartitions.add(partition);
-    });
+    const factory = brokerFactoryOf(topics.kafka);
+    return factory === null ? new ConsumerGroupSession(context) : new GroupLoop(context, factory);
+  }
+
+  #assign(partitions: readonly number[], validUntil: number): void {
+    const { stream } = this.#context;
+    this.#assignedPartitions = partitions.filter((partition) => partition < stream.partitions);
+    if (this.#assignedPartitions.length < partitions.length && usesAllPartitions(stream.name))
+      this.member.report(layoutChanged(stream, 'more'));
+    this.#pendingRead = undefined;
+    this.joins++;
+    this.isRebalancing = false;
+    this.#renew(validUntil);
+    this.updateWork();
+  }
+
+  /** Extends the lease, and takes up the assigned partitions that the member does not hold. */
+  #renew(validUntil: number): void {
+    this.checkSession();
+    this.#validUntil = validUntil;
+    if (this.retryOptions.clock.now() < validUntil)
+      this.#setOwned(this.#assignedPartitions, 'Kafka has given it to another consumer');
+    this.#leaseWakeUp.wake();
+  }
+
+  #loseAll(reason: string): void {
+    this.isRebalancing = true;
+    this.#setOwned([], reason);
   }
 
   /** Makes `partitions` the exact set of partitions that this member owns. */

@@ -67,7 +67,7 @@ function keyAndHeaders(record: NewRecord): { readonly key: Bytes.Value | null; r
  * Converts bytes to a `Buffer`, because kafkajs would write a plain `Uint8Array` as a list of numbers. Every platform
  * that runs kafkajs has `Buffer`.
  */
-function toKafkaValue(value: Bytes.Value | null): Bytes.Value | null {
+export function toKafkaValue(value: Bytes.Value | null): Bytes.Value | null {
   if (value === null || typeof value === 'string') return value;
   // eslint-disable-next-line no-restricted-globals -- a Buffer needs no clock, randomness or I/O
   const platform = globalThis as { readonly Buffer?: { from(bytes: Uint8Array): Uint8Array } };

@@ -3,6 +3,7 @@ import { ClosedError } from '../../../base/core/errors.js';
 import type { KafkaConsumer, KafkaMessage } from './client.js';
 import { disconnectAfter } from './connection.js';
 import { fromKafka } from './errors.js';
+import { heartbeatMsOf } from './group-session.js';
 import type { Topics } from './topics.js';
 
 /** The shortest session timeout that a broker allows by default, in milliseconds. */
@@ -30,7 +31,6 @@ interface Events {
 /** One kafkajs consumer, from its start until it crashes or is closed. It never restarts by itself. */
 export class ConsumerSession {
   readonly consumer: KafkaConsumer;
-  readonly heartbeatMs: number;
   readonly #clock: Clock;
   readonly #ended = new AbortController();
   #starting: Promise<void> = Promise.resolve();
@@ -38,13 +38,12 @@ export class ConsumerSession {
 
   constructor({ kafka, clock }: Topics, groupId: string, ttlMs: number) {
     this.#clock = clock;
-    this.heartbeatMs = Math.floor(Math.min(ttlMs / 6, 1000));
     this.consumer = kafka.consumer({
       groupId,
       allowAutoTopicCreation: false,
       sessionTimeout: Math.ceil(ttlMs),
       rebalanceTimeout: Math.ceil(ttlMs),
-      heartbeatInterval: this.heartbeatMs,
+      heartbeatInterval: heartbeatMsOf(ttlMs),
       maxWaitTimeInMs: FETCH_MS,
       // Joining a group needs retries. Keep the backoff minimal, because a delayed retry could send an old commit after
       // a rebalance, under the group's new generation.
