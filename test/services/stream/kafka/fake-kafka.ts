@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { Clock } from '../../../../src/entries/core.js';
 import type * as Kafka from '../../../../src/entries/stream/kafka.js';
 import { FakeCluster } from './fake-cluster.js';
+import { FakeCoordinator } from './fake-coordinator.js';
 
 /** The error that kafkajs throws for a protocol error code. */
 export function protocolError(type: string): Error {
@@ -36,6 +37,14 @@ export class FakeKafka implements Kafka.KafkaClient {
   readonly cluster = new FakeCluster(this);
 
   constructor(readonly clock: Clock) {}
+
+  /** Lets group members send their own requests, as kafkajs does, and returns the brokers that answer them. */
+  offerCoordinator(): FakeCoordinator {
+    const coordinator = new FakeCoordinator(this);
+    this.offersCluster = true;
+    Object.assign(this.cluster, coordinator.factory());
+    return coordinator;
+  }
 
   callsOf(name: string): unknown[] {
     return this.calls.filter(([called]) => called === name).map(([, argument]) => argument);
