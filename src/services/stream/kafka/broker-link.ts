@@ -19,11 +19,19 @@ interface Member {
   readonly memberId: string;
 }
 
+/** The part of kafkajs's `Connection` that ends it. */
+interface BrokerConnection {
+  readonly socket?: { destroy(): void };
+  isConnected(): boolean;
+  rejectRequests(error: Error): void;
+  /** Waits for the pending requests, and then only half-closes the socket. */
+  disconnect(): Promise<unknown>;
+}
+
 /** The part of kafkajs's `Broker` that a group member uses. */
 export interface GroupBroker {
-  readonly connectionPool: { readonly pool: readonly { rejectRequests(error: Error): void }[] };
+  readonly connectionPool: { readonly pool: readonly BrokerConnection[] };
   connect(): Promise<void>;
-  disconnect(): Promise<void>;
   metadata(topics: string[]): Promise<{ brokers: Address[]; topicMetadata: { partitionMetadata: unknown[] }[] }>;
   findGroupCoordinator(request: { groupId: string; coordinatorType: number }): Promise<{ coordinator: Address }>;
   joinGroup(
@@ -99,10 +107,12 @@ export class BrokerLink {
   close(): void {
     const error = unavailableError('Kafka', 'the connection to the broker was closed');
     this.#closed.abort(error);
-    const disconnect = (broker: GroupBroker): Promise<void> => {
-      for (const connection of broker.connectionPool.pool) connection.rejectRequests(error);
-      return broker.disconnect();
+    const end = async (connection: BrokerConnection): Promise<void> => {
+      if (!connection.isConnected()) return;
+      connection.rejectRequests(error);
+      await connection.disconnect();
+      connection.socket?.destroy();
     };
-    this.#broker.then(disconnect).catch(() => null); // the requests have failed already
+    this.#broker.then(({ connectionPool }) => Promise.all(connectionPool.pool.map(end))).catch(() => null);
   }
 }

@@ -114,6 +114,7 @@ export class GroupLoop implements GroupSession {
     const { stream, groupId, member } = this.#context;
     const joinMs = Math.min(this.#rebalanceMs + ATTEMPT_MS, MAX_JOIN_MS);
     const timeouts = { sessionTimeout: Math.ceil(member.ttlMs), rebalanceTimeout: this.#rebalanceMs };
+    if (this.#coordinator.brokers.length === 0) await this.#fetchMetadata();
     const joining = this.#coordinator.call('membership', joinMs, async (broker) => {
       this.signal.throwIfAborted();
       const request = { groupId, memberId: this.#memberId, groupProtocols: [protocolOf(stream.name)], ...timeouts };
@@ -123,25 +124,29 @@ export class GroupLoop implements GroupSession {
     });
     this.#joining = joining;
     const { generationId, leaderId, memberId, members } = await joining;
-    const partitionCount = await this.#fetchMetadata();
-    const memberIds = leaderId === memberId ? members.map(({ memberId }) => memberId) : [];
-    const groupAssignment = assign(stream.name, partitionCount, memberIds);
+    const memberIds = members.map(({ memberId }) => memberId);
+    const groupAssignment = leaderId === memberId ? assign(stream.name, await this.#fetchMetadata(), memberIds) : [];
     this.signal.throwIfAborted();
     const sentAt = this.#clock.now();
     const { memberAssignment } = await this.#coordinator.call('membership', member.ttlMs + ATTEMPT_MS, (broker) =>
       broker.syncGroup({ groupId, memberId, generationId, groupAssignment }),
     );
     this.signal.throwIfAborted();
-    const generation: Generation = (this.#generation = {
-      member: { groupId, memberId, groupGenerationId: generationId },
+    const generation = this.#beginGeneration({ groupId, memberId, groupGenerationId: generationId }, sentAt);
+    this.#context.onAssigned(decodeAssignment(stream.name, memberAssignment), generation.validUntil);
+    return generation;
+  }
+
+  #beginGeneration(member: Generation['member'], sentAt: number): Generation {
+    const generation: Generation = {
+      member,
       commits: new CommitQueue(this.#clock, (commits) => this.#sendCommits(generation, commits)),
       pause: new WakeablePause(this.#clock),
       stableAt: sentAt,
-      validUntil: sentAt + member.ttlMs,
+      validUntil: sentAt + this.#context.member.ttlMs,
       state: 'working',
-    });
-    this.#context.onAssigned(decodeAssignment(stream.name, memberAssignment), generation.validUntil);
-    return generation;
+    };
+    return (this.#generation = generation);
   }
 
   /** Learns the cluster's brokers, and returns the topic's partition count. */

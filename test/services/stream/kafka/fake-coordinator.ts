@@ -1,4 +1,5 @@
 import { deferred, sleepInBackground, type Deferred } from '../../../../src/base/waiting/index.js';
+import type { KafkaConnection } from '../../../../src/entries/stream/kafka.js';
 import type { Address, BrokerFactory, GroupBroker } from '../../../../src/services/stream/kafka/broker-link.js';
 import type { FakeKafka } from './fake-kafka.js';
 
@@ -70,11 +71,12 @@ export class FakeCoordinator {
       };
       return [name, send] as const;
     });
-    const broker = this.kafka.connection<GroupBroker>(Object.fromEntries(inOrder));
-    return { ...broker, connectionPool: { pool: [] } };
+    const broker = this.kafka.connection<GroupBroker & KafkaConnection>(Object.fromEntries(inOrder));
+    const connection = { isConnected: () => true, rejectRequests() {}, disconnect: broker.disconnect };
+    return { ...broker, connectionPool: { pool: [connection] } };
   }
 
-  #requests(nodeId: number): Omit<GroupBroker, 'connect' | 'disconnect' | 'connectionPool'> {
+  #requests(nodeId: number): Omit<GroupBroker, 'connect' | 'connectionPool'> {
     const { kafka } = this;
     const check = (memberId?: string, generation = this.generation): void => {
       if (nodeId !== this.#nodeId) refuse('NOT_COORDINATOR_FOR_GROUP');
