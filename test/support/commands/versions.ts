@@ -7,6 +7,7 @@ import { delimiter, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Argument, Command } from 'commander';
 import { testFiles } from '../suites.js';
+import { unpackFromSuite } from './debian-suite.js';
 
 interface Version {
   /** Installs the version, and returns the environment variables that select it. */
@@ -27,6 +28,9 @@ const server = (spec: string) => (folder: string) => {
   return firstInPath(join(folder, 'env/bin'));
 };
 
+const debian = (suite: string, packages: string) => (folder: string) =>
+  firstInPath(unpackFromSuite(folder, suite, packages.split(' ')).join(delimiter));
+
 const driver =
   (spec: string, name: string, replaced = name) =>
   (folder: string) => {
@@ -46,6 +50,14 @@ const conformance = (engine: string) =>
 const SQL = [...conformance('sql'), 'io/sql/on-servers.', 'transaction/on-servers.'];
 const REDIS = [...conformance('redis'), 'redis/redis.system.', APP];
 
+const NATS = [...testFiles('test/services/coordination/nats'), ...testFiles('test/services/stream/nats')].filter(
+  (file) => file.endsWith('.system.test.ts'),
+);
+const NATS_CLUSTER = ['stream/nats/cluster.long.'];
+const ETCD = ['coordination/etcd/', 'etcd-server/twin.', 'etcd-gateway/twin.'];
+const MARIADB =
+  'mariadb-server-core mariadb-client-core libc6 libstdc++6 libgcc-s1 libaio1t64 libssl3t64 liburing2 libnuma1';
+
 /** `pg` 7 is missing because it cannot connect on Node.js 20. Valkey's package has a `redis-server`. */
 const VERSIONS: Readonly<Record<string, Version>> = {
   'postgres-3': { install: () => replacing('postgres', import.meta.resolve('postgres3')), tests: [APP] },
@@ -58,6 +70,15 @@ const VERSIONS: Readonly<Record<string, Version>> = {
   },
   'redis-8': { install: server('redis-server=8'), tests: REDIS },
   'valkey-9': { install: server('valkey-server=9'), tests: REDIS },
+  'nats-2.10': { install: debian('trixie', 'nats-server'), tests: [...NATS, ...NATS_CLUSTER] },
+  'nats-current': { install: debian('forky', 'nats-server'), tests: NATS },
+  'nats-current-cluster': { install: debian('forky', 'nats-server'), tests: NATS_CLUSTER },
+  'etcd-current': { install: debian('forky', 'etcd-server etcd-client'), tests: ETCD },
+  'mariadb-11': {
+    install: debian('trixie', MARIADB),
+    tests: [...SQL, 'stream/sql/transactions.'],
+    env: { TEST_DATABASES: 'mariadb' },
+  },
   'mysql2-2': { install: driver('mysql2@2.3.3', 'mysql2/promise'), tests: SQL, env: { TEST_DATABASES: 'mariadb' } },
   'ioredis-5': { install: driver('ioredis@5.11.1', 'ioredis'), tests: REDIS },
   'libsql-0.4': { install: driver('libsql@0.4.7', 'libsql'), tests: ['on-sqlite.test', 'app/open.test'] },

@@ -47,7 +47,7 @@ export async function startEtcd({ args = [], tls, ...setup }: EtcdSetup = {}): P
     async prepare(folder) {
       for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
     },
-    isReady: async () => (await (await send(`${url}/health`, {})).text()) === '{"health":"true"}',
+    isReady: async () => (await (await send(`${url}/health`, {})).text()).includes('"health":"true"'),
   });
   async function post<Answer>(path: string, body = {}): Promise<Answer> {
     const response = await send(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) });

@@ -76,8 +76,15 @@ export async function findAsDefined(
 
 /** Whether `open` in a transaction can use a stream that another connection creates meanwhile. */
 export async function seesLaterCommits(session: StreamSession): Promise<boolean> {
-  if (session.dialect !== 'postgres') return session.dialect === 'mysql';
+  if (session.dialect === 'sqlite') return false;
+  if (session.dialect === 'mysql') return !(await hasSnapshotIsolation(session));
   return (await session.run`SELECT 1 WHERE current_setting('transaction_isolation') = 'read committed'`).length > 0;
+}
+
+/** Whether MariaDB fails a transaction that locks a row newer than its snapshot, as it does by default since 11.6.2. */
+async function hasSnapshotIsolation(session: StreamSession): Promise<boolean> {
+  const [row] = await session.run`SHOW SESSION VARIABLES LIKE 'innodb_snapshot_isolation'`;
+  return row !== undefined && Object.values(row).some((value) => textOf(value) === 'ON');
 }
 
 const DEAD_LETTER_PATTERN = `%${DEAD_SUFFIX}`;

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { etcdGateway, type GatewayHandler } from '../../../../src/entries/coordination/etcd-gateway.js';
 import { seededRandom } from '../../../../src/entries/core.js';
 import { budget, FIRST_SEED, isThorough } from '../../../support/budget.js';
@@ -28,8 +28,20 @@ function useBothServers(): (call: GatewayCall, signal?: AbortSignal) => Promise<
     const body = typeof given === 'string' ? given : JSON.stringify(given);
     const request = (): Request =>
       new Request(`http://127.0.0.1:${port}/v3/${path}`, { method: 'POST', body, ...(signal && { signal }) });
-    return Promise.all([fetch(request()), gateway(request())]);
+    return Promise.all([fetch(request()).then(asOlderGateway), gateway(request())]);
   };
+}
+
+const FAILED_PRECONDITION = 9;
+
+/** Ours answers as etcd 3.4 does. Newer releases omit the field `error`, and answer a failed precondition with 400. */
+async function asOlderGateway(response: Response): Promise<Response> {
+  if (response.ok) return response;
+  const text = await response.text();
+  const body = JSON.parse(text) as { code: number; error?: unknown; message: string };
+  if ('error' in body) return new Response(text, response);
+  const status = body.code === FAILED_PRECONDITION ? 412 : response.status;
+  return Response.json({ ...body, error: body.message }, { status });
 }
 
 /** Asserts that both servers respond identically to `call`, and resolves with the response's revision. */
@@ -119,8 +131,11 @@ describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
     ])('matches etcd for a watch %s', (_, body, count) => expectSameLines(body, count));
 
     it('refuses a watch with a key that is not base64', async () => {
-      const [expected, found] = await ask(['watch', create({ key: '!' })]);
-      expect([expected.ok, found.status]).toEqual([false, 400]);
+      // etcd 3.4 refuses it too, whereas 3.5.30 never answers.
+      const place = await embeddedFixture(['a']);
+      onTestFinished(() => place.remove!());
+      const request = new Request('http://127.0.0.1/v3/watch', { method: 'POST', body: create({ key: '!' }) });
+      expect((await etcdGateway(await place.open())(request)).status).toBe(400);
     });
 
     it.each([3, 4, 5])('matches etcd for a watch from revision %i after compaction at revision 4', async (start) => {

@@ -7,6 +7,27 @@ const versioned = { versioned: true };
 const REPEATABLE_READ = 'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ';
 
 onEachServer('streams and open transactions', (here) => {
+  /** Whether MariaDB fails a transaction that locks a row newer than its snapshot, as PostgreSQL does. */
+  async function hasSnapshotIsolation(): Promise<boolean> {
+    if (here.dialect !== 'mysql') return false;
+    const rows = await here.database.transaction((query) => query("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'"));
+    return rows[0]?.['Value'] === 'ON';
+  }
+
+  /** The error of a transaction that needs a row newer than its snapshot, if the server has one. */
+  async function snapshotError(): Promise<object | undefined> {
+    if (here.dialect === 'postgres') return { code: '40001' };
+    return (await hasSnapshotIsolation()) ? { errno: 1020 } : undefined;
+  }
+
+  it('creates a stream with the first append of a transaction', async () => {
+    const stream = await streamOn(here.database, newName(), versioned);
+    const { query, commit } = await begin(here.database);
+    await query('SELECT count(*) FROM quorate_stream_streams');
+    await stream.append({ key: 'k', data: 'first' }, { query }).finally(commit);
+    expect(await dataOf(stream)).toEqual(['first']);
+  });
+
   /** Begins a REPEATABLE READ transaction, which is MySQL's default, and takes its snapshot. */
   async function withSnapshot() {
     const transaction = await begin(here.database);
@@ -19,12 +40,13 @@ onEachServer('streams and open transactions', (here) => {
     'skips no records when transactions commit out of order (versioned: %s)',
     async (versioned) => {
       const stream = await streamOn(here.database, newName(), { versioned });
+      if (await hasSnapshotIsolation()) await stream.status();
       const [first, second, undone] = [
         await begin(here.database),
         await begin(here.database),
         await begin(here.database),
       ];
-      // The first transaction also creates the stream, which must not block the others.
+      // Unless it exists, the first transaction also creates the stream, which must not block the others.
       for (const [data, { query }] of Object.entries({ first, second, undone }))
         await stream.append({ key: data, data }, { query });
       const reader = stream.read({ follow: true });
@@ -41,6 +63,7 @@ onEachServer('streams and open transactions', (here) => {
 
   it('stores one record per id when overlapping transactions append the same ids', async () => {
     const stream = await streamOn(here.database);
+    if (await hasSnapshotIsolation()) await stream.status();
     const both = [await begin(here.database), await begin(here.database)];
     for (const { query } of both)
       await stream.append(
@@ -99,8 +122,9 @@ onEachServer('streams and open transactions', (here) => {
     await stream.status();
     const { query, commit, rollBack } = await withSnapshot();
     await stream.append({ id: 'a', key: 'k', data: 'a' });
+    const error = await snapshotError();
     const repeat = stream.append({ id: 'a', key: 'k', data: 'a' }, { query });
-    if (here.dialect === 'postgres') await expect(repeat.finally(rollBack)).rejects.toMatchObject({ code: '40001' });
+    if (error) await expect(repeat.finally(rollBack)).rejects.toMatchObject(error);
     else {
       expect(await repeat).toMatchObject({ added: 0, version: 1 });
       await expect(stream.append({ key: 'k', data: 'b' }, { query, expected: 0 })).rejects.toMatchObject({
@@ -115,8 +139,9 @@ onEachServer('streams and open transactions', (here) => {
     const stream = await streamOn(here.database);
     const { query, commit, rollBack } = await withSnapshot();
     await stream.append({ data: 'a' });
+    const error = await snapshotError();
     const append = stream.append({ data: 'b' }, { query });
-    if (here.dialect === 'postgres') return expect(append.finally(rollBack)).rejects.toMatchObject({ code: '40001' });
+    if (error) return expect(append.finally(rollBack)).rejects.toMatchObject(error);
     await append.finally(commit);
     expect(await dataOf(stream)).toEqual(['a', 'b']);
   });

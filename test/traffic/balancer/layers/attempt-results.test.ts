@@ -74,10 +74,10 @@ it.each([
   { openMs: 1000, loserMs: 101, hasAnswered: false, hangs: false },
   { openMs: 1000, loserMs: 100, hasAnswered: true, hangs: false },
 ])(
-  'a server hangs: $hangs, if an attempt is open for $openMs ms, one loses after $loserMs ms, and one succeeded: $hasAnswered',
+  'a server hangs: $hangs, if three attempts are open for $openMs ms, one loses after $loserMs ms, and one succeeded: $hasAnswered',
   ({ openMs, loserMs, hasAnswered, hangs }) => {
     const [balancer, clock] = [{}, new VirtualClock()];
-    watchAttempt(balancer, 'a', clock);
+    for (let i = 0; i < 3; i++) watchAttempt(balancer, 'a', clock);
     if (hasAnswered) watchAttempt(balancer, 'a', clock)(true);
     clock.advance(openMs - loserMs);
     const endLoser = watchAttempt(balancer, 'a', clock);
