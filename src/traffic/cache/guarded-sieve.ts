@@ -21,7 +21,7 @@ const ALLOWANCE = 1 / 32;
 /** A lost hit costs three times as much as a gained hit earns, so that LRU takes over quickly when the workload changes. */
 const LOSS = 3;
 /** The most credit for each entry. It limits the ghosts, and how much of an old lead a new workload can lose. */
-const MAX_CREDIT = 1 / 2;
+const MAX_CREDIT = 1 / 3;
 
 /** The `Entry.value` of a ghost. */
 const GHOST = {};

@@ -65,7 +65,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    *
    * @defaultValue SIEVE with a fallback to LRU: it has more hits than LRU if some keys stay popular, and at most about
    * 3 % more misses if each miss is followed by a load or a `set`. A key that is set without a miss stays at least as
-   * long as in LRU. The policy remembers up to 1,024 missed keys, and half as many evicted keys as there are entries
+   * long as in LRU. The policy remembers up to 1,024 missed keys, and a third as many evicted keys as there are entries
    */
   readonly policy?: EvictionPolicyClass;
   /**

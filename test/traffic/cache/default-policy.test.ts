@@ -62,12 +62,12 @@ describe('the default policy', () => {
 
   it('has clearly more hits than LRU when keys stay popular', () => {
     const trace = zipfTrace(30_000);
-    expect(hitRate({ maxEntries: 100 }, trace)).toBeGreaterThan(hitRate({ maxEntries: 100, policy: Lru }, trace) + 7);
+    expect(hitRate({ maxEntries: 100 }, trace)).toBeGreaterThan(hitRate({ maxEntries: 100, policy: Lru }, trace) + 6);
   });
 
   it('has clearly more hits than LRU when keys stay popular, with a limit on bytes alone', () => {
     const [trace, options] = [zipfTrace(30_000), { maxBytes: 200, sizeOf: () => 2 }];
-    expect(hitRate(options, trace)).toBeGreaterThan(hitRate({ ...options, policy: Lru }, trace) + 7);
+    expect(hitRate(options, trace)).toBeGreaterThan(hitRate({ ...options, policy: Lru }, trace) + 6);
   });
 
   it('loses little against LRU when the workload changes after a long lead', () => {

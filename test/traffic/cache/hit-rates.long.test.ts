@@ -54,9 +54,9 @@ it('only W-TinyLFU gets hits on a loop that is longer than the cache', () => {
 });
 
 it.each([
-  ['popular keys, 1 %', 100, zipfTrace, '48.4 39.0 51.1 51.4'],
-  ['popular keys, 10 %', 1000, zipfTrace, '73.4 67.3 73.2 74.3'],
-  ['one-time keys', 1000, oneTimersTrace, '34.1 27.2 34.1 35.5'],
+  ['popular keys, 1 %', 100, zipfTrace, '46.1 39.0 51.1 51.4'],
+  ['popular keys, 10 %', 1000, zipfTrace, '72.1 67.3 73.2 74.3'],
+  ['one-time keys', 1000, oneTimersTrace, '33.6 27.2 34.1 35.5'],
   ['sessions', 1000, sessionsTrace, '71.0 71.2 46.9 12.5'],
   ['a moving window', 1000, windowTrace, '89.1 89.2 62.1 35.0'],
 ])(
