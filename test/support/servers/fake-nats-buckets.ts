@@ -16,6 +16,8 @@ interface Stream {
   readonly created: string;
   readonly consumers: string[];
   messages: Message[];
+  /** The messages that `max_msgs_per_subject` has dropped, and that are still in the server's files. */
+  replaced: Message[];
   last: number;
 }
 
@@ -44,12 +46,26 @@ export class FakeNatsBuckets {
   readonly #subscribers: Subscriber[] = [];
   #created = 0;
 
-  constructor(clock: Clock) {
+  constructor(
+    clock: Clock,
+    readonly version = '2.9.21',
+  ) {
     this.clock = clock;
+  }
+
+  /** Recovers as NATS 2.10 and newer do after a crash: replaced messages count again, and the newest ones stay. */
+  crash(): void {
+    for (const stream of this.streams.values()) {
+      const all = [...stream.replaced, ...stream.messages].sort((a, b) => a.seq - b.seq);
+      const newest = new Set(new Map(all.map((message) => [message.subject, message])).values());
+      stream.messages = all.filter((message) => newest.has(message));
+      stream.replaced = all.filter((message) => !newest.has(message));
+    }
   }
 
   connect(): JetStream {
     const connection = {
+      info: { version: this.version },
       status: () => [],
       publish: (_: string, text: string) => this.#subscribers.forEach((each) => each(null, { string: () => text })),
       subscribe: (_: string, { callback }: { callback: Subscriber }) => this.#subscribers.push(callback),
@@ -91,6 +107,7 @@ export class FakeNatsBuckets {
       created,
       consumers: [],
       messages: [],
+      replaced: [],
       last: 0,
     });
     return this.#info(config.name);
@@ -128,7 +145,10 @@ export class FakeNatsBuckets {
     const earlier = stream.messages.filter((message) => message.subject === subject);
     const current = earlier.at(-1)?.seq ?? 0;
     if ((options.expect?.lastSubjectSequence ?? current) !== current) throw refusal(10_071, 'wrong last sequence');
-    if (earlier.length === stream.config.max_msgs_per_subject) this.#remove(name, (each) => each === earlier[0]);
+    if (earlier.length === stream.config.max_msgs_per_subject) {
+      this.#remove(name, (each) => each === earlier[0]);
+      stream.replaced.push(earlier[0]!);
+    }
     const seq = ++stream.last;
     stream.messages.push({
       subject,

@@ -5,6 +5,7 @@ import { compactBytes } from '../../../base/core/bytes.js';
 import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import type { JetStream, NatsLink } from './connection.js';
 import { hadNoResponders, isJetStreamError, wasAlreadyDeleted } from './errors.js';
+import { retryWhileInFlight } from './in-flight.js';
 
 /** A message of a bucket. */
 export interface Message {
@@ -49,6 +50,11 @@ const NANOS_PER_MS = 1_000_000;
  */
 export function hasWriteRace(server: ServerInfo | undefined): boolean {
   return server?.cluster !== undefined && /^2\.9\.(1?\d|20)\b/.test(server.version);
+}
+
+/** Whether a crash of the server brings back messages that later ones had replaced, as it does since NATS 2.10. */
+export function revivesReplaced(server: ServerInfo | undefined): boolean {
+  return server !== undefined && !server.version.startsWith('2.9.');
 }
 
 /** Returns a warning for each bucket setting that risks data loss. @param replicas - the desired number of replicas */
@@ -179,7 +185,8 @@ export class Bucket {
       return client.publish(this.subjectOf(key), data, { ...expect, ...id, ...(headers && { headers }) });
     };
     try {
-      const { seq, duplicate } = await this.#run(signal, 'unknown', publish);
+      const attempt = (): Promise<PubAck> => this.#run(signal, 'unknown', publish);
+      const { seq, duplicate } = await retryWhileInFlight(this.#link.clock, signal, attempt);
       return duplicate ? null : seq;
     } catch (error) {
       if (isJetStreamError(error, 'conflict')) return null;

@@ -1,5 +1,5 @@
 import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
-import type { NatsConnection, Status } from '@nats-io/transport-node';
+import type { NatsConnection, ServerInfo, Status } from '@nats-io/transport-node';
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, type Outcome } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
@@ -53,6 +53,15 @@ export class NatsLink {
     this.#jetStream = jetStream;
     this.#options = options;
     this.#watchStatus().catch(options.report);
+  }
+
+  get clock(): Clock {
+    return this.#options.clock;
+  }
+
+  /** What the connected server says about itself. */
+  get server(): ServerInfo | undefined {
+    return this.#jetStream.connection.info;
   }
 
   async #watchStatus(): Promise<void> {

@@ -1,14 +1,11 @@
-/**
- * Reads, writes and lists a store's entries in a NATS bucket. Deleting a key writes a tombstone message, which is then
- * removed in the background.
- */
+/** Reads, writes and lists a store's entries in a NATS bucket. Deleting a key writes a tombstone message. */
 import type { MsgHdrs } from '@nats-io/transport-node';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { byteLength } from '../../../base/core/utf8.js';
 import { StoredEntry } from '../entry.js';
 import type { Listing } from '../store.js';
-import { Bucket, type BucketState, type Message } from './bucket.js';
+import { Bucket, revivesReplaced, type BucketState, type Message } from './bucket.js';
 import type { NatsLink } from './connection.js';
 import { FirstKeysCache, type FirstKeys } from './first-keys.js';
 import { decodeKey, encodeKey, filterOf } from './keys.js';
@@ -16,6 +13,7 @@ import { BucketIdentity } from './bucket-identity.js';
 import { BucketQuota } from './quota.js';
 import { lastBefore } from './search.js';
 import { NatsSessions } from './sessions.js';
+import { OPERATION_HEADER, Tombstones, type Tombstone } from './tombstones.js';
 
 /** Options of {@link NatsEntries}. */
 export interface EntriesOptions {
@@ -35,17 +33,11 @@ export interface EntriesOptions {
 /** The header that names the session of an entry. */
 const SESSION_HEADER = 'Quorate-Session';
 
-/** The header by which buckets mark deleted keys. */
-const OPERATION_HEADER = 'KV-Operation';
-
 /** The number of concurrent reads per listing. It is limited because session renewals queue behind them. */
 const READ_CONCURRENCY = 256;
 
-/**
- * The age, in messages, after which a listing removes a tombstone. The process that deleted the key normally removes it
- * at once, but may have exited first.
- */
-const STALE_TOMBSTONE_AGE = 100;
+/** How many deleted keys `previous` steps over, one at a time, before it lists the prefix instead. */
+const MAX_BACK_STEPS = 16;
 
 /** An entry that may belong to a session. */
 export class OwnedEntry extends StoredEntry {
@@ -63,6 +55,7 @@ interface KeyLookup {
   readonly entry: OwnedEntry | null;
   /** The sequence of the key's last message, which may be a tombstone, or 0 if it has none. */
   readonly sequence: number;
+  readonly tombstone?: Tombstone;
 }
 
 /**
@@ -75,6 +68,7 @@ export class NatsEntries {
   readonly #bucket: Bucket;
   readonly #identity: BucketIdentity;
   readonly #keyCache: FirstKeysCache;
+  readonly #tombstones: Tombstones;
   readonly #quota = new BucketQuota();
 
   constructor(options: EntriesOptions) {
@@ -87,7 +81,18 @@ export class NatsEntries {
     this.#options = options;
     this.#bucket = new Bucket(link, { name, replicas, maxAgeMs: 0 });
     this.#identity = new BucketIdentity({ link, bucket: this.#bucket, report, onLoss });
-    this.#keyCache = new FirstKeysCache(this.#bucket, (signal, filter) => this.state(signal, filter));
+    this.#keyCache = new FirstKeysCache(
+      this.#bucket,
+      (signal, filter) => this.state(signal, filter),
+      () => link.clock.now(),
+    );
+    this.#tombstones = new Tombstones({
+      ...options,
+      bucket: this.#bucket,
+      revivesReplaced: () => revivesReplaced(link.server),
+      readState: (signal) => this.state(signal),
+      write: (signal, key, expected, headers) => this.#write(signal, decodeKey(key), '', expected, headers),
+    });
     this.sessions = new NatsSessions(link, name, replicas);
   }
 
@@ -127,10 +132,9 @@ export class NatsEntries {
   async #read(signal: AbortSignal, key: string): Promise<KeyLookup> {
     const message = await this.#bucket.last(signal, encodeKey(key));
     if (message === null) return { entry: null, sequence: 0 };
-    return {
-      entry: message.headers?.has(OPERATION_HEADER) ? null : new OwnedEntry(key, message),
-      sequence: message.sequence,
-    };
+    const { sequence } = message;
+    if (message.headers?.has(OPERATION_HEADER)) return { entry: null, sequence, tombstone: message };
+    return { entry: new OwnedEntry(key, message), sequence };
   }
 
   /**
@@ -152,9 +156,11 @@ export class NatsEntries {
   }
 
   async list(signal: AbortSignal, prefix: string, limit: number): Promise<Listing> {
-    if (limit === Infinity) return this.#readEntries(signal, await this.#keyCache.all(signal, prefix), limit);
     for (let needsAll = false; ; needsAll = true) {
-      const firstKeys = await this.#keyCache.first(signal, prefix, needsAll);
+      const firstKeys =
+        limit === Infinity
+          ? await this.#keyCache.all(signal, prefix)
+          : await this.#keyCache.first(signal, prefix, needsAll);
       const deletedKeys = new Set<string>();
       const listing = await this.#readEntries(signal, firstKeys, limit, deletedKeys);
       this.#keyCache.remember(prefix, firstKeys, deletedKeys);
@@ -171,20 +177,22 @@ export class NatsEntries {
     signal: AbortSignal,
     { keys, last: lastSequence }: FirstKeys,
     limit: number,
-    deletedKeys?: Set<string>,
+    deletedKeys: Set<string>,
   ): Promise<Listing> {
     const entries: OwnedEntry[] = [];
+    const sweep = this.#tombstones.sweeper(lastSequence);
     for (let offset = 0; offset < keys.length && entries.length < limit;) {
-      const batch = keys.slice(offset, offset + Math.min(limit - entries.length, READ_CONCURRENCY));
-      for (const [n, { entry, sequence }] of (await this.#findAll(signal, batch)).entries()) {
+      // Read further ahead as deleted keys turn up, since more of them are likely to follow.
+      const batchSize = Math.min(Math.max(limit - entries.length, deletedKeys.size), READ_CONCURRENCY);
+      const batch = keys.slice(offset, offset + batchSize);
+      for (const [n, { entry, tombstone }] of (await this.#findAll(signal, batch)).entries()) {
         if (entry !== null) entries.push(entry);
-        else deletedKeys?.add(batch[n]!);
-        if (entry === null && sequence > 0 && sequence < lastSequence - STALE_TOMBSTONE_AGE)
-          this.#removeTombstone(batch[n]!, sequence);
+        else deletedKeys.add(batch[n]!);
+        if (tombstone !== undefined) sweep(tombstone);
       }
       offset += batch.length;
     }
-    return { entries, revision: BigInt(lastSequence) };
+    return { entries: entries.slice(0, limit), revision: BigInt(lastSequence) };
   }
 
   /** Counts the keys under a prefix, possibly including recently deleted keys. */
@@ -196,12 +204,14 @@ export class NatsEntries {
   /** Returns the most recently written entry under a prefix that is older than `revision`. */
   async previous(signal: AbortSignal, prefix: string, revision: bigint): Promise<OwnedEntry | null> {
     const next = (from: number): Promise<Message | null> => this.#bucket.next(signal, filterOf(prefix), from);
-    for (let before = Number(revision); prefix.endsWith('/');) {
+    const sweep = this.#tombstones.sweeper(Number(revision));
+    for (let before = Number(revision), steps = 0; prefix.endsWith('/') && steps < MAX_BACK_STEPS; steps++) {
       const message = await lastBefore(next, before);
       if (message === null) return null;
       if (message === undefined) break;
-      const { entry, sequence } = await this.find(signal, decodeKey(message.key));
+      const { entry, sequence, tombstone } = await this.find(signal, decodeKey(message.key));
       if (entry !== null && sequence === message.sequence) return entry;
+      if (tombstone !== undefined) sweep(tombstone);
       before = message.sequence;
     }
     // Fall back to a full listing. A prefix that does not end in `/` always needs one, because the server can filter
@@ -226,30 +236,18 @@ export class NatsEntries {
   }
 
   /** Deletes an entry unless it was written again. */
-  async remove(signal: AbortSignal, { key, revision }: OwnedEntry): Promise<boolean> {
-    const headers = this.#options.headers();
-    headers.set(OPERATION_HEADER, 'DEL');
+  async remove(signal: AbortSignal, { key, revision, session }: OwnedEntry): Promise<boolean> {
+    const message = { key: encodeKey(key), sequence: Number(revision) };
     try {
-      const sequence = await this.#write(signal, key, '', Number(revision), headers);
-      if (sequence !== null) this.#removeTombstone(key, sequence);
-      return sequence !== null;
+      return await this.#tombstones.write(signal, message, session !== '');
     } catch (error) {
       if (!isQuorateError(error, 'store-full')) throw error;
       const { config } = await this.state(signal);
       const isSafe = config.max_msgs_per_subject === 1 && !(config.deny_delete && config.deny_purge);
       if (!isSafe) throw error;
       // The bucket is too full for a tombstone, so remove the message directly, which needs no free space.
-      return this.#bucket.remove(signal, { key: encodeKey(key), sequence: Number(revision) }, config);
+      return this.#bucket.remove(signal, message, config);
     }
-  }
-
-  /** Removes a key's tombstone in the background. Queue keys are never reused, so tombstones would pile up. */
-  #removeTombstone(key: string, sequence: number): void {
-    this.#options.inBackground(async (signal) => {
-      // Read the current settings: an operator may have enabled per-key history, which changes how to remove it.
-      const { config } = await this.state(signal);
-      await this.#bucket.remove(signal, { key: encodeKey(key), sequence }, config);
-    });
   }
 
   async #write(

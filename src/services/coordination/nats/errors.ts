@@ -4,7 +4,10 @@ import { causesOf, reasonOf } from '../../../base/core/reason.js';
 
 /** The JetStream error codes that are handled specially. */
 const API_CODES = {
-  conflict: [10_071, 10_164],
+  conflict: [10_071],
+  'in-flight': [10_158, 10_163, 10_164],
+  'id-in-flight': [10_158],
+  'needs-max-bytes': [10_113],
   'no-stream': [10_059],
   'stream-exists': [10_058],
   'no-leader': [10_008],
@@ -25,7 +28,8 @@ const ERROR_PATTERNS: readonly (readonly [RegExp, string, string])[] = [
   [/does not support 'tls'|'tls' is not (available|supported)/, 'wrong-server', 'turn on TLS at the servers'],
   [/certificate/i, 'unavailable', 'check ca, cert and servername of the option tls'],
   [/JetStreamNotEnabled/, 'unavailable', 'run the servers with JetStream (-js), or wait until they have a leader'],
-  [/temporarily unavailable|no suitable peers/, 'unavailable', 'wait until most servers are running'],
+  [/temporarily unavailable|no suitable peers|is offline/, 'unavailable', 'wait until most servers are running'],
+  [/too many requests/, 'unavailable', 'write less at once, or raise max_buffered_msgs and max_buffered_size'],
   [/max_payload|size exceeds maximum/, 'too-large', 'store less, or raise max_payload and max_msg_size'],
   [
     /maximum (bytes|messages) exceeded|resource limits exceeded|insufficient (storage|memory) resources/,
@@ -51,13 +55,20 @@ export function storeError(cause: unknown, outcome: Outcome): QuorateError {
   const found = ERROR_PATTERNS.find(([pattern]) => pattern.test(`${name} ${reason}`));
   const remedy = status === undefined ? 'check that the servers are reachable, and try again' : 'try again later';
   const [, code, advice] = found ?? [null, 'unavailable', remedy];
-  const hadNoEffect = found !== undefined || (status !== undefined && status < 500);
+  // The message in flight that has the same id may be an earlier attempt of this write.
+  const isRefusal = status !== undefined && status < 500 && !isJetStreamError(cause, 'id-in-flight');
+  const hadNoEffect = found !== undefined || isRefusal;
   return new QuorateError(code, `NATS: ${reason}; ${advice}`, { cause, outcome: hadNoEffect ? 'failed' : outcome });
 }
 
 /** Whether JetStream has answered with this error. */
 export function isJetStreamError(error: unknown, kind: keyof typeof API_CODES): boolean {
   return causesOf(error).some((cause) => API_CODES[kind].some((number) => 'code' in cause && cause.code === number));
+}
+
+/** The error by which newer servers refuse a message while another one with its id is being replicated. */
+export function idInFlightError(): Error {
+  return Object.assign(new Error('duplicate message id is in process'), { code: 10_158, status: 409 });
 }
 
 /** Whether the request had no responders, because the stream or its leader is missing. */

@@ -12,7 +12,7 @@ import { DEDUPE_WINDOW_MS, type StreamDefinition, type StreamInfo } from '../eng
 import { streamFull } from '../errors.js';
 import { MAX_LISTED } from '../stream-count.js';
 import { findDeleted } from './keys.js';
-import { describeLimits, hasLimits, type Partition } from './partition.js';
+import { describeLimits, hasLimits, parseLimits, type Partition } from './partition.js';
 import { damagedError, NANOS_PER_MS, type Server, type Signal } from './server.js';
 
 /** Options of {@link Catalog}. */
@@ -39,6 +39,12 @@ const CONCURRENCY = 16;
 
 /** The longest `max_age` whose nanoseconds NATS can hold: about 250 years. */
 const MAX_AGE_MS = 8e12;
+
+/** The part of a partition's `max_bytes` that leaves room for the largest appends, however small the stream is. */
+const SPARE_BYTES = 4 * 2 ** 20;
+
+/** Stands in for `maxBytes` where the account requires a size, as for a stream of dead letters. */
+const DEFAULT_BYTES = 16 * 2 ** 20;
 
 /**
  * Creates, verifies and deletes streams. Partitions cannot be created atomically, so the catalog entry is
@@ -96,14 +102,16 @@ export class Catalog {
     const { info } = entry;
     await this.#forEachPartition(info, async ({ name, filter }) => {
       const config = { name, subjects: [filter], num_replicas: replicas, allow_direct: false, ...settingsOf(info) };
-      await server
-        .run(signal, 'failed', ({ manager }) =>
-          manager.streams.add({
-            ...config,
-            deny_purge: info.versioned,
-            duplicate_window: DEDUPE_WINDOW_MS * NANOS_PER_MS,
-          }),
-        )
+      const protections = { deny_purge: info.versioned, duplicate_window: DEDUPE_WINDOW_MS * NANOS_PER_MS };
+      const add = (limit?: Partial<StreamConfig>): Promise<unknown> =>
+        server.run(signal, 'failed', ({ manager }) => manager.streams.add({ ...config, ...protections, ...limit }));
+      await add()
+        .catch((error: unknown) => {
+          if (!isJetStreamError(error, 'needs-max-bytes')) throw error;
+          if (!info.versioned) return add(sizeOf(info));
+          const problem = `the account requires max_bytes, which the versioned stream ${info.name} must not have`;
+          throw new QuorateError('not-supported', `NATS: ${problem}; use another account`);
+        })
         .catch((error: unknown) => {
           if (isJetStreamError(error, 'too-many-streams'))
             throw streamFull(info, 'each partition is a stream of JetStream; raise max_streams of the account');
@@ -134,7 +142,11 @@ export class Catalog {
         );
       if (info.versioned && found.state.messages < found.state.last_seq) await this.#warnOfDeleted(partition, signal);
       if (found.config.description === describeLimits(info)) return;
-      await partition.run(signal, 'failed', ({ manager }) => manager.streams.update(partition.name, settingsOf(info)));
+      // An operator's `max_bytes` stays. One that was derived from the old `maxBytes` follows the new one.
+      const oldSize = sizeOf({ ...info, ...parseLimits(found.config.description) });
+      const isDerived = found.config.max_bytes === oldSize.max_bytes && found.config.discard === oldSize.discard;
+      const settings = { ...settingsOf(info), ...(isDerived && sizeOf(info)) };
+      await partition.run(signal, 'failed', ({ manager }) => manager.streams.update(partition.name, settings));
       isChanged = true;
     });
     if (missing.length === 0) return !isChanged;
@@ -218,6 +230,15 @@ function parse({ key, text, revision }: Entry): CatalogEntry {
 function settingsOf(info: StreamInfo): Pick<StreamConfig, 'description' | 'max_age'> {
   const maxAgeMs = info.maxAgeMs === null || info.maxAgeMs > MAX_AGE_MS ? 0 : Math.max(info.maxAgeMs, DEDUPE_WINDOW_MS);
   return { description: describeLimits(info), max_age: maxAgeMs * NANOS_PER_MS };
+}
+
+/**
+ * A partition's size, for accounts that require one: twice its share, since NATS also counts its own overhead. Without
+ * `maxBytes` no record may be dropped, so a full partition refuses appends.
+ */
+function sizeOf({ maxBytes, partitions }: StreamInfo): Pick<StreamConfig, 'max_bytes' | 'discard'> {
+  const share = Math.ceil((maxBytes ?? DEFAULT_BYTES) / partitions);
+  return { max_bytes: 2 * share + SPARE_BYTES, discard: maxBytes === null ? 'new' : 'old' };
 }
 
 /**

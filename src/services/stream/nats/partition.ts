@@ -2,11 +2,12 @@ import type { StreamConfig, StreamInfo as JetStreamInfo } from '@nats-io/jetstre
 import { QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import type { JetStream } from '../../coordination/nats/connection.js';
-import { hadNoResponders, isJetStreamError } from '../../coordination/nats/errors.js';
+import { hadNoResponders, idInFlightError, isJetStreamError } from '../../coordination/nats/errors.js';
+import { retryWhileInFlight } from '../../coordination/nats/in-flight.js';
 import { encodePart } from '../../coordination/nats/keys.js';
 import { MAX_PAGE_BYTES, type StreamInfo, type StreamRetention } from '../engine.js';
 import { streamDeleted } from '../errors.js';
-import { headerBytes, type MessageDraft, type Message, type Slot } from './format.js';
+import { hasSlotId, headerBytes, type MessageDraft, type Message, type Slot } from './format.js';
 import { damagedError, toMap, type Range, type Server, type Signal } from './server.js';
 
 /** A partition's state, as reported by its leader. */
@@ -124,8 +125,9 @@ export class Partition {
       headers.append(...this.#expectedStreamHeader);
       try {
         const { seq: sequence, duplicate } = await client.publish(draft.subject, draft.payload, { headers });
-        // Newer servers reply with sequence 0 to a duplicate whose original is not stored yet.
-        if (sequence === 0) throw staleResponseError();
+        // NATS 2.10 replies with sequence 0 to a duplicate whose original is not stored yet. The loser of a race for a
+        // slot must wait for the winner, to learn the key's new version.
+        if (sequence === 0) throw hasSlotId(draft) ? idInFlightError() : staleResponseError();
         this.#highestSequence = Math.max(this.#highestSequence, sequence);
         return { sequence, isNew: !duplicate };
       } catch (error) {
@@ -133,7 +135,22 @@ export class Partition {
         throw error;
       }
     };
-    return this.run(signal, 'unknown', (jetStream) => Promise.all(drafts.map((draft) => send(jetStream, draft))));
+    const acks: Ack[] = [];
+    const sendRest = async (jetStream: JetStream): Promise<void> => {
+      const inFlightErrors: unknown[] = [];
+      const sendOne = async (draft: MessageDraft, index: number): Promise<void> => {
+        try {
+          if (acks[index] === undefined) acks[index] = await send(jetStream, draft);
+        } catch (error) {
+          if (!isJetStreamError(error, 'in-flight')) throw error;
+          inFlightErrors.push(error); // wait for the other answers, so that no message is sent twice
+        }
+      };
+      await Promise.all(drafts.map(sendOne));
+      if (inFlightErrors.length > 0) throw inFlightErrors[0];
+    };
+    await retryWhileInFlight(this.#server.clock, signal, () => this.run(signal, 'unknown', sendRest));
+    return acks;
   }
 
   /** Fetches one message from the leader. */
@@ -230,7 +247,8 @@ export function describeLimits({ maxBytes, maxAgeMs }: StreamRetention): string 
   return JSON.stringify({ maxBytes, maxAgeMs });
 }
 
-function parseLimits(description = ''): StreamRetention {
+/** Undoes {@link describeLimits}. */
+export function parseLimits(description = ''): StreamRetention {
   const [, bytes, age] = /^\{"maxBytes":(\w+),"maxAgeMs":(\w+)\}$/.exec(description) ?? [];
   return { maxBytes: Number(bytes) || null, maxAgeMs: Number(age) || null };
 }

@@ -88,9 +88,10 @@ export class Server {
       inactive_threshold: 2 * PULL_MS * NANOS_PER_MS, // cleans up if this process dies
     });
     try {
-      return pending === 0
-        ? []
-        : await this.#fetch(jetStream, `${stream}.${name}`, Math.min(range.count, pending), signal);
+      if (pending === 0) return [];
+      const messages = await this.#fetch(jetStream, `${stream}.${name}`, Math.min(range.count, pending), signal);
+      // Before NATS 2.11, a replica that is still catching up lowers the start to its own end.
+      return messages.filter(({ sequence }) => sequence >= range.from);
     } finally {
       await consumers.delete(stream, name).catch(() => null); // on failure, the consumer expires
     }

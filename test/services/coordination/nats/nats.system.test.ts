@@ -3,6 +3,7 @@ import { connect } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.js';
 import type { Clock } from '../../../../src/entries/core.js';
+import { countKeys } from '../../../../src/services/coordination/create-store.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNats } from '../../../support/servers/nats.js';
 import { until } from '../../../support/until.js';
@@ -35,12 +36,12 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
       const store = await connectNats({ servers: '${urlOf(port)}' });`,
   });
 
-  it.concurrent('uses a bucket that the NATS KV client can read, and purges deleted keys', async () => {
+  it.concurrent('uses a bucket that the NATS KV client can read, and purges deleted keys of sessions', async () => {
     const bucket = newBucket();
     await using store = await open({ bucket });
     const connection = await connect({ servers: urlOf(server.port) });
     await store.put('settings/limit', '5');
-    await store.put('settings/old', '');
+    await store.put('settings/old', '', { session: await store.openSession({ ttlMs: 20_000 }) });
     await store.delete('settings/old');
     const kv = await new Kvm(connection).open(bucket);
     expect((await kv.get('settings.limit'))?.string()).toBe('5');
@@ -89,6 +90,24 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
     await expect(open({ bucket: 'a.b' })).rejects.toMatchObject({ option: 'bucket' });
     await expect(open({ servers: 5 as never })).rejects.toMatchObject({ option: 'servers' });
     await expect(open({ servers: 'nats://me:secret@host' })).rejects.toMatchObject({ option: 'servers' });
+  });
+
+  it('brings back no deleted key in a crash, however much was written since', async () => {
+    await using store = await open({ bucket: newBucket() });
+    const session = await store.openSession({ ttlMs: 60_000 });
+    const write = async (keyOf: (n: number) => string): Promise<void> => {
+      for (let n = 0; n < 30; n++) await store.put(keyOf(n), new Uint8Array(400_000));
+    };
+    for (const key of ['k/ann', 'k/eve', 'k/eve']) await store.put(key, '');
+    await write((n) => `lasting/${n}`); // the server never compacts the file with these values
+    await store.delete('k/eve');
+    await write(() => 'busy'); // but does compact the file with the tombstone
+    await store.put('k/lock', '', { session });
+    await store.delete('k/lock');
+    await until(async () => (await countKeys(store, 'k/'))! <= 2); // the lock's tombstone is gone
+    await server.restart();
+    await until(async () => (await store.get('k/ann')) !== null);
+    expect((await store.list('k/')).entries.map(({ key }) => key)).toEqual(['k/ann']);
   });
 
   it('keeps entries, sessions, watches and increasing revisions across a server restart', async () => {

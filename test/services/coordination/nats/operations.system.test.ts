@@ -106,7 +106,7 @@ describe.runIf(isInstalled('nats'))('a NATS bucket', () => {
     await using store = await connectNats({ servers });
     const { update, messages } = await manage(servers);
     await update({ max_msgs_per_subject: 5 });
-    await store.put('a', '1');
+    await store.put('a', '1', { session: await store.openSession({ ttlMs: 20_000 }) }); // its tombstone is never kept
     await store.delete('a');
     await until(async () => (await messages()) < 2);
     expect(await store.get('a')).toBeNull();

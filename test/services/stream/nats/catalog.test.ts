@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { unavailable } from '../../jobs/world.js';
 import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.js';
 
@@ -134,4 +134,40 @@ it("the NATS engine rejects appends once an operator's max_msgs limit has droppe
   for (const id of 'abc') await bench.append(stream, [{ id, key: id }]);
   first.messages.shift();
   await expect(bench.append(stream, [{ id: 'd', key: 'a' }])).rejects.toMatchObject({ code: 'state-damaged' });
+});
+
+describe('on an account that requires max_bytes', () => {
+  async function openLimited() {
+    const opened = await openFakeEngine();
+    const add = opened.admin.add.bind(opened.admin);
+    opened.admin.add = (config) => (config.max_bytes ? add(config) : Promise.reject(jetStreamError(10_113)));
+    return opened;
+  }
+
+  it("a partition gets room for twice its share of `maxBytes`, until an operator sets the partition's size", async () => {
+    const { bench, fake } = await openLimited();
+    const openWith = (maxBytes: number) => bench.open({ name: 't', partitions: 2, maxBytes });
+    await openWith(1e7);
+    const { config } = [...fake.streams.values()].at(-1)!;
+    expect(config.max_bytes).toBe(1e7 + 2 ** 22);
+    await openWith(3e7);
+    expect(config.max_bytes).toBe(3e7 + 2 ** 22);
+    config.max_bytes = 1e9;
+    await openWith(5e7);
+    expect(config.max_bytes).toBe(1e9);
+  });
+
+  it('a stream without `maxBytes` refuses appends when it is full, until it gets that option', async () => {
+    const { bench, fake } = await openLimited();
+    await bench.open({ name: 't', partitions: 1 });
+    const { config } = [...fake.streams.values()].at(-1)!;
+    expect(config).toMatchObject({ max_bytes: 36 * 2 ** 20, discard: 'new' });
+    await bench.open({ name: 't', partitions: 1, maxBytes: 2 ** 20 });
+    expect(config).toMatchObject({ max_bytes: 6 * 2 ** 20, discard: 'old' });
+  });
+
+  it('a versioned stream is refused', async () => {
+    const { bench } = await openLimited();
+    await expect(bench.open({ name: 't', versioned: true })).rejects.toThrow('use another account');
+  });
 });

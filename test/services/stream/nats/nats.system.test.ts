@@ -247,7 +247,8 @@ describe.runIf(hasNats)('the underlying JetStream streams', () => {
   });
 
   it('lets another process finish creating a stream once the account is below max_streams', async () => {
-    const own = await ownServer('accounts { A { jetstream { max_streams: 4 }, users: [{ user: u, password: p }] } }');
+    // The first stream reaches the limit exactly: newer servers let concurrent requests exceed it together.
+    const own = await ownServer('accounts { A { jetstream { max_streams: 3 }, users: [{ user: u, password: p }] } }');
     const options = { servers: urlOf(own), username: 'u', password: 'p' };
     const [one, two] = [await open(options), await open(options)];
     await one.stream('first', { partitions: 2 }).status();

@@ -1,6 +1,8 @@
 import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
 import { Partition } from '../../../../src/services/stream/nats/partition.js';
 import { infoOf } from '../samples.js';
+import { jetStreamError } from './fixtures.js';
 
 const stateOf = (last: number, leader = 'a') => ({
   config: { num_replicas: 3 },
@@ -15,8 +17,9 @@ function open() {
   const run = vi.fn((_signal: unknown, _outcome: string, action: (jetStream: object) => unknown) =>
     action({ manager: { streams }, client: { publish } }),
   );
-  const server = { run, maxPayloadBytes: 4000, open: { headers: () => ({ append() {} }) } };
-  return { streams, publish, run, partition: new Partition(server as never, 'p', infoOf(), 1) };
+  const clock = new VirtualClock();
+  const server = { run, clock, maxPayloadBytes: 4000, open: { headers: () => ({ append() {} }) } };
+  return { clock, streams, publish, run, partition: new Partition(server as never, 'p', infoOf(), 1) };
 }
 
 it.each([stateOf(9, ''), stateOf(6)])(
@@ -93,3 +96,22 @@ it.each([[[1, 2]], [[1, 2, 12]]])(
     expect(await partition.search(undefined, { first: 1, last: 9 }, () => false)).toBe(3);
   },
 );
+
+it.each([10_158, 10_163, 10_164])('`publish` repeats only the message that got error %i', async (code) => {
+  const { clock, publish, partition } = open();
+  publish.mockRejectedValueOnce(jetStreamError(code)).mockResolvedValueOnce({ seq: 8 });
+  publish.mockResolvedValueOnce({ seq: 7, duplicate: true });
+  const [acks] = await Promise.all([partition.publish(undefined, [DRAFT, DRAFT]), clock.run(10)]);
+  expect(acks).toEqual([
+    { sequence: 7, isNew: false },
+    { sequence: 8, isNew: true },
+  ]);
+});
+
+it('`publish` waits until the message that is taking the same slot has been stored', async () => {
+  const { clock, publish, partition } = open();
+  publish.mockResolvedValueOnce({ seq: 0, duplicate: true }).mockResolvedValueOnce({ seq: 7, duplicate: true });
+  const draft = { ...DRAFT, headers: [['Quorate-Id', 'a'] as const] };
+  const [acks] = await Promise.all([partition.publish(undefined, [draft]), clock.run(10)]);
+  expect(acks).toEqual([{ sequence: 7, isNew: false }]);
+});

@@ -85,3 +85,8 @@ it('closing the NATS client closes its connection and rejects later requests', a
   expect(link.close).toHaveBeenCalledOnce();
   await expect(server.run(undefined, 'failed', vi.fn())).rejects.toMatchObject({ code: 'closed' });
 });
+
+it('a page read drops the earlier messages that a lagging replica delivers', async () => {
+  const replies = [1, 2, 3].map((number) => `$JS.ACK.s.c.1.${8 + number}.${number}.77000123.0`);
+  expect(await open(replies).pull()).toMatchObject([{ sequence: 11 }]);
+});
