@@ -22,6 +22,7 @@ interface Member {
 /** The part of kafkajs's `Connection` that ends it. */
 interface BrokerConnection {
   readonly socket?: { destroy(): void };
+  logError?: () => void;
   isConnected(): boolean;
   rejectRequests(error: Error): void;
   /** Waits for the pending requests, and then only half-closes the socket. */

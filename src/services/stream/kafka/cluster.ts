@@ -2,7 +2,7 @@
  * Access to the internal broker connections of kafkajs, so that a partition can be fetched without joining a consumer
  * group.
  */
-import type { KafkaClient, KafkaMessage } from './client.js';
+import type { KafkaClient, KafkaMessage, KafkaProducer } from './client.js';
 
 /** A record as a broker sends it. Records in old message formats have no `batchContext`. */
 interface RawMessage extends KafkaMessage {
@@ -19,6 +19,8 @@ interface RawMessage extends KafkaMessage {
 export interface FetchedPartition {
   readonly partition: number;
   readonly highWatermark: string;
+  /** Where the first open transaction begins, or else the high watermark. */
+  readonly lastStableOffset?: string;
   readonly messages: readonly RawMessage[];
   readonly abortedTransactions?: readonly { readonly producerId: string; readonly firstOffset: string }[];
 }
@@ -35,7 +37,26 @@ export interface Broker {
   listOffsets(request: {
     isolationLevel: number;
     topics: PerPartition<{ timestamp: number }>;
-  }): Promise<{ responses: { partitions: { offset: string }[] }[] }>;
+  }): Promise<{ responses: { partitions: { partition?: number; offset: string }[] }[] }>;
+}
+
+export type OutgoingMessage = Parameters<KafkaProducer['send']>[0]['messages'][number];
+
+/** The part of kafkajs's `Broker` that appends. */
+export interface ProducingBroker {
+  initProducerId(request: { transactionTimeout: number }): Promise<{ producerId: string; producerEpoch: number }>;
+  produce(request: {
+    producerId: string;
+    producerEpoch: number;
+    timeout: number;
+    compression: number;
+    topicData: PerPartition<{ firstSequence: number; messages: readonly OutgoingMessage[] }>;
+  }): Promise<{ topics: { partitions: { partition: number; baseOffset: string }[] }[] }>;
+}
+
+export interface Metadata {
+  readonly brokers?: readonly { nodeId: number; host: string; port: number }[];
+  readonly topicMetadata: readonly { partitionMetadata: { partitionId: number; leader: number }[] }[];
 }
 
 /** The part of kafkajs's `Cluster` that is used. */
@@ -45,9 +66,7 @@ export interface Cluster {
   getNodeIds(): string[];
   findBroker(node: { nodeId: string }): Promise<Broker>;
   /** `null` if all brokers answer with an error. */
-  metadata(request: {
-    topics: string[];
-  }): Promise<{ topicMetadata: { partitionMetadata: { partitionId: number; leader: number }[] }[] } | null>;
+  metadata(request: { topics: string[]; except?: string }): Promise<Metadata | null>;
 }
 
 /**
@@ -85,9 +104,10 @@ export function committedMessagesOf(
 
 /**
  * Returns the offset for the next fetch. It is based on the end of the last batch instead of the last message, since
- * compaction may have removed the batch's last records.
+ * compaction may have removed the batch's last records. An answer without messages stands for a batch that it has emptied.
  */
 export function nextOffsetOf({ messages }: FetchedPartition, from: number): number {
+  if (messages.length === 0) return from + 1;
   const { offset, batchContext: batch } = messages.at(-1)!;
   return 1 + Math.max(from, batch === undefined ? Number(offset) : Number(batch.firstOffset) + batch.lastOffsetDelta);
 }

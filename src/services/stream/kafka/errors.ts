@@ -13,6 +13,8 @@ interface KafkaError extends Error {
   readonly partitions?: readonly { readonly error?: unknown }[];
 }
 
+export const NO_TOPIC = /^UNKNOWN_TOPIC_OR_PARTITION/;
+
 /** Kafka errors that a retry cannot fix, each with our error code and the remedy. */
 const PERMANENT_ERRORS: readonly (readonly [RegExp, ErrorCode, string])[] = [
   [/AUTHORIZATION_FAILED|SASL_?Authentication|SASL_MECHANISM/i, 'unauthorized', 'check the credentials and their ACLs'],

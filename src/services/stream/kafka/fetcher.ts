@@ -39,7 +39,7 @@ export class Fetcher {
     this.#wakeUp = new WakeablePause(clock);
   }
 
-  /** Waits for an answer with at least one message. */
+  /** Waits for an answer with at least one message, or without any if compaction has emptied the batch at `from`. */
   fetch(topic: string, partition: number, from: number, signal: AbortSignal | undefined): Promise<FetchedPartition> {
     const { promise, resolve, reject } = deferred<FetchedPartition>();
     const read = { topic, partition, from, resolve, reject };
@@ -57,7 +57,7 @@ export class Fetcher {
       const until = this.#clock.now() + waitMs;
       await this.#request(this.#nextReads(), waitMs);
       // Wait out the rest of the interval to avoid a busy loop. A broker may return an empty response early, for
-      // example for a batch that compaction has emptied.
+      // example while it throttles the client.
       if (this.#idleRounds > 0) await this.#wakeUp.wait(Math.max(0, until - this.#clock.now()));
     }
     this.#isRunning = false;
@@ -90,10 +90,19 @@ export class Fetcher {
       }));
     const reads = byPartition.flat();
     try {
+      const sentAt = this.#clock.now();
       const { responses } = await this.#send({ isolationLevel: READ_COMMITTED, maxWaitTime, topics });
+      // kafkajs hides a batch without records. A broker answers a long poll early only if it has data, and always
+      // includes the first batch of a single partition. So such an answer without messages had only empty batches.
+      const isProbe = byPartition.length === 1 && maxWaitTime === MAX_WAIT_MS;
+      const hadData = isProbe && this.#clock.now() - sentAt < MAX_WAIT_MS / 2;
       for (const { topicName, partitions } of responses)
-        for (const fetched of partitions)
-          if (fetched.messages.length > 0) this.#resolveReads(reads, topicName, fetched);
+        for (const fetched of partitions) {
+          const own = reads.filter(({ topic, partition }) => topic === topicName && partition === fetched.partition);
+          const isBehind = own.some(({ from }) => from < Number(fetched.lastStableOffset));
+          if (fetched.messages.length > 0 || (isBehind && hadData)) this.#resolveReads(own, fetched);
+          else if (isBehind && !isProbe) await this.#request([own], MAX_WAIT_MS);
+        }
     } catch (error) {
       if (byPartition.length > 1 && findKafkaError(error, PARTITION_ERRORS) !== undefined) {
         const half = byPartition.length >> 1;
@@ -103,10 +112,8 @@ export class Fetcher {
     }
   }
 
-  #resolveReads(reads: readonly PendingRead[], topic: string, fetched: FetchedPartition): void {
+  #resolveReads(reads: readonly PendingRead[], fetched: FetchedPartition): void {
     this.#idleRounds = 0;
-    for (const read of reads)
-      if (read.topic === topic && read.partition === fetched.partition && this.#reads.delete(read))
-        read.resolve(fetched);
+    for (const read of reads) if (this.#reads.delete(read)) read.resolve(fetched);
   }
 }

@@ -15,6 +15,12 @@ export const EARLIEST = -2;
 export const LATEST = -1;
 
 /**
+ * How long a leader's offsets are trusted after another broker has confirmed it. A cluster takes longer than this to
+ * replace a leader without its knowledge.
+ */
+const CONFIRMED_MS = 2000;
+
+/**
  * Sends fetch and offset requests straight to the broker that leads a partition, so that they work even while other
  * partitions have no leader. All readers share its connections.
  */
@@ -23,6 +29,8 @@ export class Leaders {
   readonly #clock: Clock;
   /** The id of the leader, by topic and partition. */
   readonly #leaderIds = new Map<string, string>();
+  /** When each leader was last known to be both alive and in office, by topic, partition and leader. */
+  readonly #confirmedAt = new Map<string, number>();
   /** The in-flight metadata requests, by topic. */
   readonly #lookups = new Map<string, ReturnType<Cluster['metadata']>>();
   /** The fetchers by broker id. */
@@ -40,16 +48,43 @@ export class Leaders {
     this.#clock = clock;
   }
 
-  /** Waits for an answer with at least one message. */
+  /** Waits for an answer that lets the reader advance. */
   fetch(topic: string, partition: number, from: number, signal: AbortSignal | undefined): Promise<FetchedPartition> {
-    return this.#withLeader(topic, partition, signal, (nodeId) =>
+    return this.withLeader(topic, partition, signal, (nodeId) =>
       this.#getFetcher(nodeId).fetch(topic, partition, from, signal),
     );
   }
 
   /** The offset of the first record at or after a time; -1 if there is none. */
   offsetAt(topic: string, partition: number, time: number, signal: AbortSignal | undefined): Promise<number> {
-    return this.#withLeader(topic, partition, signal, (nodeId) => this.#listOffset(nodeId, topic, partition, time));
+    return this.offsetsAt(topic, [partition], time, signal).then(([offset]) => offset!);
+  }
+
+  /** Like `offsetAt` for several partitions, with one request to each leader. */
+  async offsetsAt(
+    topic: string,
+    partitions: readonly number[],
+    time: number,
+    signal: AbortSignal | undefined,
+  ): Promise<number[]> {
+    const leaders = await Promise.all(partitions.map((one) => this.withLeader(topic, one, signal, async (id) => id)));
+    const requests = new Map<string, Promise<Map<number, number>>>();
+    const ask = async (nodeId: string): Promise<Map<number, number>> => {
+      const led = partitions.filter((_, index) => leaders[index] === nodeId);
+      const askedAt = this.#clock.now();
+      const offsets = await this.#listOffsets(nodeId, topic, led, time);
+      if (time !== EARLIEST) await this.#confirm(nodeId, topic, led, askedAt);
+      return offsets;
+    };
+    const offsetOf = async (partition: number, nodeId: string): Promise<number> => {
+      if (!requests.has(nodeId)) requests.set(nodeId, ask(nodeId));
+      const offset = (await requests.get(nodeId)!).get(partition);
+      if (offset === undefined) throw unavailableError('Kafka', `its answer lacks partition ${partition}`);
+      return offset;
+    };
+    return Promise.all(
+      partitions.map((one, at) => this.withLeader(topic, one, signal, () => offsetOf(one, leaders[at]!))),
+    );
   }
 
   close(): Promise<void> {
@@ -57,7 +92,8 @@ export class Leaders {
     return disconnectAfter(this.#clock, this.#calls, this.#cluster);
   }
 
-  async #withLeader<Result>(
+  /** Runs a request with the id of a partition's leader, which is looked up again after a failure. */
+  async withLeader<Result>(
     topic: string,
     partition: number,
     signal: AbortSignal | undefined,
@@ -82,28 +118,45 @@ export class Leaders {
    * fallback probes all brokers.
    */
   async #findLeader(topic: string, partition: number): Promise<string> {
-    const lookup =
-      this.#lookups.get(topic) ??
-      this.#call('metadata', () => this.#cluster.metadata({ topics: [topic] })).finally(() =>
-        this.#lookups.delete(topic),
-      );
-    this.#lookups.set(topic, lookup);
-    const metadata = await ignoreKafkaError(/_NOT_AVAILABLE$/, lookup);
+    const metadata = await this.#lookUp(topic);
     const entry = metadata?.topicMetadata[0]?.partitionMetadata.find(({ partitionId }) => partitionId === partition);
     if (entry !== undefined && entry.leader >= 0) return `${entry.leader}`;
     const probe = (nodeId: string): Promise<string> =>
-      this.#listOffset(nodeId, topic, partition, LATEST).then(() => nodeId);
+      this.#listOffsets(nodeId, topic, [partition], LATEST).then(() => nodeId);
     return Promise.any(this.#cluster.getNodeIds().map(probe)).catch((cause: unknown) => {
       throw unavailableError('Kafka', `partition ${partition} of the topic ${topic} has no leader`, { cause });
     });
   }
 
-  #listOffset(nodeId: string, topic: string, partition: number, timestamp: number): Promise<number> {
+  /** Checks with another broker that a leader is still in office. One that wakes from a pause answers with its old end. */
+  async #confirm(nodeId: string, topic: string, partitions: readonly number[], askedAt: number): Promise<void> {
+    const keys = partitions.map((partition) => `${topic} ${partition} ${nodeId}`);
+    if (keys.every((key) => this.#clock.now() - (this.#confirmedAt.get(key) ?? -Infinity) < CONFIRMED_MS)) return;
+    const entries = (await this.#lookUp(topic, nodeId))?.topicMetadata[0]?.partitionMetadata ?? [];
+    const moved = entries.find(({ partitionId, leader }) => `${leader}` !== nodeId && partitions.includes(partitionId));
+    if (moved !== undefined)
+      throw unavailableError('Kafka', `partition ${moved.partitionId} of the topic ${topic} has a new leader`);
+    for (const key of keys) this.#confirmedAt.set(key, askedAt);
+    evictOldest(this.#confirmedAt, MAX_STREAMS * MAX_PARTITIONS);
+  }
+
+  /** `null` while a partition of the topic has no leader. */
+  #lookUp(topic: string, except?: string): ReturnType<Cluster['metadata']> {
+    const key = `${topic} ${except}`;
+    const request = { topics: [topic], ...(except !== undefined && { except }) };
+    const lookup =
+      this.#lookups.get(key) ??
+      this.#call('metadata', () => this.#cluster.metadata(request)).finally(() => this.#lookups.delete(key));
+    this.#lookups.set(key, lookup);
+    return ignoreKafkaError(/_NOT_AVAILABLE$/, lookup);
+  }
+
+  #listOffsets(nodeId: string, topic: string, led: readonly number[], timestamp: number): Promise<Map<number, number>> {
     return this.#call(`offsets ${nodeId}`, async () => {
       const broker = await this.#cluster.findBroker({ nodeId });
-      const topics = [{ topic, partitions: [{ partition, timestamp }] }];
+      const topics = [{ topic, partitions: led.map((partition) => ({ partition, timestamp })) }];
       const { responses } = await broker.listOffsets({ isolationLevel: 0, topics }); // same level as the admin client
-      return Number(responses[0]!.partitions[0]!.offset);
+      return new Map(responses[0]!.partitions.map(({ partition = led[0]!, offset }) => [partition, Number(offset)]));
     });
   }
 

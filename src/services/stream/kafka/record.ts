@@ -5,9 +5,8 @@
 import { bytesOf } from '../../../base/hashing/key.js';
 import * as Bytes from '../bytes.js';
 import type { NewRecord, StoredRecord, StreamInfo } from '../engine.js';
-import type { KafkaMessage, KafkaProducer } from './client.js';
-
-type OutgoingMessage = Parameters<KafkaProducer['send']>[0]['messages'][number];
+import type { KafkaMessage } from './client.js';
+import type { OutgoingMessage } from './cluster.js';
 
 const ID_HEADER = 'quorate-id';
 

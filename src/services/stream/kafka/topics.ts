@@ -4,15 +4,17 @@ import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
-import { unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
+import { exponentialMs, sleep, unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { MAX_PARTITIONS, MAX_STREAMS } from '../engine.js';
 import { streamDeleted } from '../errors.js';
 import type { Bounds, StreamDefinition, StreamInfo } from '../engine.js';
+import { brokerFactoryOf } from './broker-link.js';
+import { Brokers } from './brokers.js';
 import type { KafkaAdmin, KafkaClient } from './client.js';
 import { clusterOf } from './cluster.js';
 import { connectClient, Connection } from './connection.js';
-import { findKafkaError, fromKafka, layoutChanged, ignoreKafkaError } from './errors.js';
+import { findKafkaError, fromKafka, layoutChanged, ignoreKafkaError, NO_TOPIC } from './errors.js';
 import { GroupIds } from './group-ids.js';
 import { EARLIEST, LATEST, Leaders } from './leaders.js';
 
@@ -22,13 +24,17 @@ const METADATA_TTL_MS = 5000;
 /** How long a call waits for the partition count to be refreshed, in milliseconds. */
 const RECHECK_MS = 1000;
 
+/** How long the brokers may take to apply a change. By then a cluster has dropped a broker that does not respond. */
+const APPLY_MS = 15_000;
+
+/** How many answers of the admin client, which asks a random broker each time, stand for all brokers. */
+const SAMPLES = 8;
+
 /** Kafka's resource type code for topics. */
 const TOPIC_RESOURCE = 2;
 
 const POLICY_DENIED_WARNING =
   'the data null is written as JSON, and deletes no key; if the topic is compacted, grant the ACL DescribeConfigs';
-
-const NO_TOPIC = /^UNKNOWN_TOPIC_OR_PARTITION/;
 
 /** False for a dead-letter topic, which uses only partition 0 even if the broker created more. */
 export function usesAllPartitions(name: string): boolean {
@@ -58,7 +64,10 @@ export class Topics {
     { readonly partitions: number; readonly at: number; isCompacted?: boolean | null }
   >();
   readonly #warnOnce: WarnOnce;
+  /** The pending refreshes of the cached metadata, which concurrent calls share. */
+  readonly #refreshes = new Map<string, Promise<unknown>>();
   #leaders: Leaders | null | undefined;
+  #brokers: Brokers | null | undefined;
 
   constructor(kafka: KafkaClient, clock: Clock, groupIds = new GroupIds(), logging: LogOptions = {}) {
     this.#warnOnce = createWarnOnce(logging);
@@ -68,16 +77,25 @@ export class Topics {
     this.admin = new Connection(clock, async () => connectClient(kafka.admin()));
   }
 
+  /** `null` if the client does not let us open connections of our own. */
+  get brokers(): Brokers | null {
+    if (this.#brokers !== undefined) return this.#brokers;
+    const factory = brokerFactoryOf(this.kafka);
+    return (this.#brokers = factory && new Brokers(factory, this.clock));
+  }
+
   /** `null` if the client gives no access to its brokers. */
   get leaders(): Leaders | null {
     if (this.#leaders !== undefined) return this.#leaders;
-    const cluster = clusterOf(this.kafka);
+    const cluster = this.brokers ?? clusterOf(this.kafka);
     return (this.#leaders = cluster && new Leaders(cluster, this.clock));
   }
 
   async close(): Promise<void> {
-    this.#leaders ??= null; // so that a late call opens no connection
-    await Promise.all([this.admin.close(), this.#leaders?.close()]);
+    // A late call must open no connection.
+    this.#leaders ??= null;
+    this.#brokers ??= null;
+    await Promise.all([this.admin.close(), this.#brokers?.disconnect(), this.#leaders?.close()]);
   }
 
   async open(definition: StreamDefinition, signal?: AbortSignal): Promise<StreamInfo> {
@@ -133,8 +151,10 @@ export class Topics {
   }
 
   async bounds(stream: StreamInfo, signal?: AbortSignal): Promise<Bounds[]> {
+    const partitions = Array.from({ length: stream.partitions }, (_, partition) => partition);
+    if (this.brokers !== null) return this.#askLeaders(stream, partitions, signal);
     const all = await this.callAdmin(stream, signal, (admin) => admin.fetchTopicOffsets(stream.name));
-    return Array.from({ length: stream.partitions }, (_, partition) => {
+    return partitions.map((partition) => {
       const { low, high } = entryOf(all, partition);
       // The client fetches the start after the end, so the start may be higher.
       return { start: Number(low), end: Math.max(Number(low), Number(high)) };
@@ -142,13 +162,8 @@ export class Topics {
   }
 
   async boundsOf(stream: StreamInfo, partition: number, signal?: AbortSignal): Promise<Bounds> {
-    const { leaders } = this;
-    if (leaders === null) return (await this.bounds(stream, signal))[partition]!;
-    const offsetAt = (time: number): Promise<number> => leaders.offsetAt(stream.name, partition, time, signal);
-    const [start, end] = await this.withLayoutCheck(stream, signal, () =>
-      Promise.all([offsetAt(EARLIEST), offsetAt(LATEST)]),
-    );
-    return { start, end: Math.max(start, end) };
+    if (this.leaders === null) return (await this.bounds(stream, signal))[partition]!;
+    return (await this.#askLeaders(stream, [partition], signal))[0]!;
   }
 
   async offsetAt(stream: StreamInfo, partition: number, time: number, signal?: AbortSignal): Promise<number> {
@@ -172,8 +187,9 @@ export class Topics {
 
   async delete({ name }: StreamInfo, signal?: AbortSignal): Promise<void> {
     if ((await this.#fetchPartitionCount(name, signal)) === null) return;
-    await this.#callController((admin) => admin.deleteTopics({ topics: [name] }), signal);
-    this.#metadata.delete(name);
+    const deleting = this.#callController((admin) => admin.deleteTopics({ topics: [name] }), signal);
+    await ignoreKafkaError(NO_TOPIC, deleting);
+    await this.#untilApplied(name, false, signal).finally(() => this.#metadata.delete(name));
   }
 
   /**
@@ -184,10 +200,14 @@ export class Topics {
     const cached = this.#metadata.get(name);
     if (cached?.isCompacted !== undefined) return cached.isCompacted;
     const resources = [{ type: TOPIC_RESOURCE, name, configNames: ['cleanup.policy'] }];
-    const pending = this.#callController(async (admin) => {
+    const describe = async (admin: KafkaAdmin): Promise<boolean> => {
       const answer = await admin.describeConfigs?.({ resources, includeSynonyms: false });
       return answer?.resources[0]?.configEntries[0]?.configValue.includes('compact') ?? false;
-    }, signal);
+    };
+    const pending = unlessAborted(
+      this.#share(`policy ${name}`, () => this.#callController(describe, undefined)),
+      signal,
+    );
     const unlessDenied = ignoreKafkaError(/AUTHORIZATION_FAILED/, pending).then((answer) => {
       if (answer === null) this.warnAbout(name, 'unsafe-setting', POLICY_DENIED_WARNING);
       return answer ?? false;
@@ -212,6 +232,41 @@ export class Topics {
     return this.withLayoutCheck(stream, signal, () => this.admin.use(request, signal));
   }
 
+  async #askLeaders(stream: StreamInfo, partitions: number[], signal: AbortSignal | undefined): Promise<Bounds[]> {
+    const offsetsAt = (time: number): Promise<number[]> =>
+      this.leaders!.offsetsAt(stream.name, partitions, time, signal);
+    const [starts, ends] = await this.withLayoutCheck(stream, signal, () =>
+      Promise.all([offsetsAt(EARLIEST), offsetsAt(LATEST)]),
+    );
+    return starts.map((start, index) => ({ start, end: Math.max(start, ends[index]!) }));
+  }
+
+  #share<Result>(key: string, request: () => Promise<Result>): Promise<Result> {
+    if (!this.#refreshes.has(key))
+      this.#refreshes.set(
+        key,
+        request().finally(() => this.#refreshes.delete(key)),
+      );
+    return this.#refreshes.get(key) as Promise<Result>;
+  }
+
+  /**
+   * Waits until the brokers have applied a topic's creation or deletion, since the controller answers before that.
+   * Without access to each broker, several answers in a row must agree. Another process may undo the change, so the
+   * wait has a limit.
+   */
+  async #untilApplied(name: string, exists: boolean, signal: AbortSignal | undefined): Promise<void> {
+    const isApplied = async (): Promise<boolean> => {
+      if (this.brokers !== null) return this.brokers.allAgree(name, exists);
+      for (let answers = 0; answers < SAMPLES; answers++)
+        if (((await this.#askPartitionCount(name, signal)) !== null) !== exists) return false;
+      return true;
+    };
+    const until = this.clock.now() + APPLY_MS;
+    for (let polls = 0; !(await unlessAborted(isApplied(), signal)) && this.clock.now() < until; polls++)
+      await sleep(this.clock, exponentialMs(10, polls, 250), signal);
+  }
+
   /**
    * Refreshes the partition count, or keeps the cached count if Kafka does not respond. kafkajs returns no metadata
    * while any partition lacks a leader.
@@ -219,10 +274,12 @@ export class Topics {
   async #recheck({ name }: StreamInfo, signal: AbortSignal | undefined): Promise<number | null> {
     const cached = this.#metadata.get(name);
     if (cached === undefined) return this.#fetchPartitionCount(name, signal);
-    const lookup = this.#fetchPartitionCount(name, undefined).catch((error: unknown) => {
-      if (!isTemporary(error)) throw error;
-      return undefined;
-    });
+    const lookup = this.#share(`count ${name}`, () => this.#fetchPartitionCount(name, undefined)).catch(
+      (error: unknown) => {
+        if (!isTemporary(error)) throw error;
+        return undefined;
+      },
+    );
     const partitions = await unlessAborted(waitAtMost({ clock: this.clock, timeoutMs: RECHECK_MS }, lookup), signal);
     if (partitions !== undefined) return partitions;
     if (this.#metadata.get(name) === cached) this.#metadata.set(name, { ...cached, at: this.clock.now() });
@@ -232,19 +289,42 @@ export class Topics {
   /** Fetches a topic's partition count; `null` if the topic does not exist. */
   async #fetchPartitionCount(name: string, signal: AbortSignal | undefined): Promise<number | null> {
     const at = this.clock.now();
-    const lookup = this.admin.use((admin) => admin.fetchTopicMetadata({ topics: [name] }), signal);
-    const partitions = (await ignoreKafkaError(NO_TOPIC, lookup))?.topics[0]?.partitions.length ?? null;
+    let partitions = await this.#askPartitionCount(name, signal);
+    // The admin client may have asked a broker that does not know the topic yet.
+    if (this.brokers === null && this.#metadata.has(name))
+      for (let answers = 1; partitions === null && answers < SAMPLES; answers++)
+        partitions = await this.#askPartitionCount(name, signal);
     this.#metadata.delete(name);
     if (partitions !== null) this.#metadata.set(name, { partitions, at });
     evictOldest(this.#metadata, MAX_STREAMS);
     return partitions;
   }
 
+  async #askPartitionCount(name: string, signal: AbortSignal | undefined): Promise<number | null> {
+    const request = { topics: [name] };
+    // A missing topic is an answer, and must not cost the admin client its connections.
+    const askAdmin = async (admin: KafkaAdmin): Promise<unknown[] | undefined> =>
+      (await ignoreKafkaError(NO_TOPIC, admin.fetchTopicMetadata(request)))?.topics[0]?.partitions;
+    try {
+      if (this.brokers === null) return (await this.admin.use(askAdmin, signal))?.length ?? null;
+      const metadata = await unlessAborted(ignoreKafkaError(NO_TOPIC, this.brokers.metadata(request)), signal);
+      return metadata?.topicMetadata[0]?.partitionMetadata.length ?? null;
+    } catch (cause) {
+      signal?.throwIfAborted();
+      if (findKafkaError(cause, /^TOPIC_AUTHORIZATION_FAILED/) === undefined) throw fromKafka(cause);
+      const remedy = 'grant an ACL such as Read or Describe on it, even if it does not exist yet';
+      throw new QuorateError('unauthorized', `Kafka refuses to describe the topic ${name}; ${remedy}`, { cause });
+    }
+  }
+
   /** Creates a topic with unlimited retention, so that a new stream keeps all records, as on the other engines. */
   async #create({ name, partitions }: StreamDefinition, signal: AbortSignal | undefined): Promise<void> {
     const topic = { topic: name, numPartitions: partitions, configEntries: [{ name: 'retention.ms', value: '-1' }] };
-    const creating = this.#callController((admin) => admin.createTopics({ topics: [topic] }), signal);
-    if ((await ignoreKafkaError(/DoesNotSupportApiKey/, creating)) !== null) return;
+    // The client waits for leaders on one broker, and fails if that broker does not know the topic yet.
+    const create = (admin: KafkaAdmin): Promise<unknown> =>
+      ignoreKafkaError(NO_TOPIC, admin.createTopics({ topics: [topic] })).then(() => true);
+    if (await ignoreKafkaError(/DoesNotSupportApiKey/, this.#callController(create, signal)))
+      return this.#untilApplied(name, true, signal);
     // A broker without `CreateTopics` may auto-create a topic when a consumer subscribes to it.
     const consumer = this.kafka.consumer({ groupId: name, allowAutoTopicCreation: true });
     const pending = connectClient(consumer)

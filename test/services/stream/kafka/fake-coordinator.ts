@@ -89,10 +89,7 @@ export class FakeCoordinator {
     const listMembers = () => Array.from(this.members.keys(), (memberId) => ({ memberId }));
     return {
       findGroupCoordinator: async () => ({ coordinator: { host: 'broker', port: this.#nodeId } }),
-      metadata: async ([topic]) => ({
-        brokers: [1, 2, 3].map((port) => ({ host: 'broker', port })),
-        topicMetadata: [{ partitionMetadata: kafka.partitionsOf(topic!) }],
-      }),
+      ...kafka.brokers.requests(nodeId),
       joinGroup: async (request) => {
         check(request.memberId || undefined);
         const [memberId, joined] = [request.memberId || `member-${++this.#ids}`, deferred()];

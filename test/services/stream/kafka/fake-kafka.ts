@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Clock } from '../../../../src/entries/core.js';
 import type * as Kafka from '../../../../src/entries/stream/kafka.js';
+import { FakeBrokers } from './fake-brokers.js';
 import { FakeCluster } from './fake-cluster.js';
 import { FakeCoordinator } from './fake-coordinator.js';
 
@@ -35,6 +36,7 @@ export class FakeKafka implements Kafka.KafkaClient {
   /** Whether partition assigners get a cluster, as in kafkajs. */
   offersCluster = false;
   readonly cluster = new FakeCluster(this);
+  readonly brokers = new FakeBrokers(this);
 
   constructor(readonly clock: Clock) {}
 
@@ -63,6 +65,14 @@ export class FakeKafka implements Kafka.KafkaClient {
   add(topic: string, count: number): void {
     const added = Array.from({ length: count }, () => ({ start: 0, end: 0, messages: [] }));
     this.topics.set(topic, [...(this.topics.get(topic) ?? []), ...added]);
+  }
+
+  store(topic: string, messages: Readonly<Parameters<Kafka.KafkaProducer['send']>[0]['messages']>): void {
+    const partitions = this.partitionsOf(topic);
+    for (const { partition, key, value, headers } of messages) {
+      const [offset, timestamp] = [`${partitions[partition]!.end++}`, `${Math.floor(this.clock.wall())}`];
+      partitions[partition]!.messages.push({ offset, timestamp, headers, key: asSent(key), value: asSent(value) });
+    }
   }
 
   admin(): Kafka.KafkaAdmin {
@@ -101,11 +111,7 @@ export class FakeKafka implements Kafka.KafkaClient {
       const partitions = this.partitionsOf(topic);
       const used = [...new Set(messages.map(({ partition }) => partition))];
       const answers = used.map((partition) => ({ partition, baseOffset: `${partitions[partition]!.end}` }));
-      for (const { partition, key, value, headers } of messages) {
-        const [offset, timestamp] = [`${partitions[partition]!.end++}`, `${Math.floor(this.clock.wall())}`];
-        const bytes = { key: asSent(key), value: asSent(value) };
-        partitions[partition]!.messages.push({ offset, timestamp, headers, ...bytes });
-      }
+      this.store(topic, messages);
       return answers;
     };
     return this.connection<Kafka.KafkaProducer>({ send });
