@@ -7,20 +7,20 @@ export interface QueuedAppend {
   readonly records: readonly NewRecord[];
   /** The call's share of a request, where a full request weighs `MAX_RECORDS`. */
   readonly weight: number;
-  /** Whether later calls for other partitions may overtake this call. See `Append`. */
-  readonly mayBePassed?: boolean | undefined;
+  /** Whether later calls for other partitions may overtake this call. */
+  readonly blocksOwnPartitions: boolean;
   /** `held` means that the call waits for a transaction that has locked its key. Only the queue changes the state. */
   state: 'ready' | 'sent' | 'held' | 'done';
 }
 
-/** After this long without a response, a call with `mayBePassed` blocks only its own partitions. */
+/** After this long without a response, a call with `blocksOwnPartitions` blocks only its own partitions. */
 export const SLOW_MS = 1000;
 
 /**
  * Batches `append` calls into requests, and normally sends one request at a time. To limit head-of-line blocking, calls
  * that cannot proceed are set aside (parked).
  * A call that waits for a transaction's lock blocks no other call. A call whose request is slow blocks later calls for
- * the same partitions, to preserve their order, or all later calls if it lacks `mayBePassed`.
+ * the same partitions, to preserve their order, or all later calls if it lacks `blocksOwnPartitions`.
  */
 export class AppendQueue<Call extends QueuedAppend> {
   readonly #clock: Clock;
@@ -102,7 +102,7 @@ export class AppendQueue<Call extends QueuedAppend> {
     const isBlocked = this.#isAllBlocked || partitions.some((partition) => blocked.has(partition));
     if (state === 'ready' && !isBlocked) return false;
     for (const partition of partitions) blocked.add(partition);
-    this.#isAllBlocked ||= state !== 'held' && call.mayBePassed !== true;
+    this.#isAllBlocked ||= state !== 'held' && !call.blocksOwnPartitions;
     this.#parkedCalls.add(call);
     return true;
   }

@@ -3,10 +3,11 @@
  * them. A call's `expected` is the version that its key must have, for optimistic concurrency.
  */
 import { sharedWeakSet } from '../../base/core/copies.js';
-import { meaningOf } from '../../base/core/error-meaning.js';
+import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
 import { withUnknownOutcome } from '../../base/core/outcome.js';
-import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { deferred, unlessAborted, withTimeout, type Deferred } from '../../base/waiting/index.js';
+import { UnconfirmedError } from '../../io/client/errors.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import type { WithPayloadLimit } from '../../replication/state/client.js';
 import { SendBuffer, shareRequest } from '../engine-client/send-buffer.js';
@@ -122,6 +123,7 @@ export class Appender {
       records,
       expected,
       mayBePassed: request.mayBePassed,
+      blocksOwnPartitions: request.mayBePassed === true || this.log.link.engine.separatesPartitions?.() === true,
       checked,
       signal,
       bytes,
@@ -232,9 +234,23 @@ export class Appender {
     };
     if (this.#info !== info) this.#queue.requeue();
     this.#info = info;
-    const results = await Promise.allSettled((isSlow ? groupByPartition(splitCalls) : [splitCalls]).map(write));
+    const maySplit = isSlow && splitCalls.every(({ call }) => call.blocksOwnPartitions);
+    const writes = this.log.link.engine.separatesPartitions?.()
+      ? groupByPartition(splitCalls).map((batch) =>
+          write(batch).catch((error: unknown) => this.#failIfFinal(batch, unanswered, error, signal)),
+        )
+      : (maySplit ? groupByPartition(splitCalls) : [splitCalls]).map(write);
+    const results = await Promise.allSettled(writes);
     const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
     if (errors.length > 0) throw errors.find((error) => meaningOf(error).outcome === 'unknown') ?? errors[0];
+  }
+
+  /** Fails calls that must not be sent again when other partitions are retried. Rethrows any other error. */
+  #failIfFinal(batch: readonly SplitCall[], unanswered: Set<PendingAppend>, error: unknown, signal: AbortSignal): void {
+    const mayRetry = isTemporary(error) && !(error instanceof UnconfirmedError);
+    if (mayRetry || signal.aborted || isQuorateError(error, 'stream-deleted')) throw error;
+    for (const { call, isRepeat } of batch)
+      if (unanswered.delete(call)) this.#fail(call, isRepeat ? withUnknownOutcome(error) : error);
   }
 
   #settle(info: StreamInfo, { call, appends, isRepeat }: SplitCall, answers: readonly Appended[]): void {
@@ -305,14 +321,18 @@ export class Appender {
   }
 }
 
-/**
- * Groups calls by partition, provided that all have `mayBePassed` and therefore a single append. Otherwise returns one
- * group.
- */
-function groupByPartition(all: readonly SplitCall[]): (readonly SplitCall[])[] {
-  if (all.some(({ call }) => call.mayBePassed !== true)) return [all];
-  const partitions = new Set(all.map(({ appends }) => appends[0]!.partition));
-  return Array.from(partitions, (partition) => all.filter(({ appends }) => appends[0]!.partition === partition));
+/** Groups calls so that no two groups share a partition. Each group keeps the order of its calls. */
+function groupByPartition(all: readonly SplitCall[]): SplitCall[][] {
+  const mergedInto: number[] = [];
+  const rootOf = (partition: number): number => (partition in mergedInto ? rootOf(mergedInto[partition]!) : partition);
+  for (const { appends } of all)
+    for (const { partition } of appends) {
+      const [root, other] = [rootOf(appends[0]!.partition), rootOf(partition)];
+      if (other !== root) mergedInto[other] = root;
+    }
+  const groups: SplitCall[][] = [];
+  for (const call of all) (groups[rootOf(call.appends[0]!.partition)] ??= []).push(call);
+  return Object.values(groups);
 }
 
 /**

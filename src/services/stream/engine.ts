@@ -42,6 +42,8 @@ export interface StreamInfo extends StreamLayout, StreamRetention {
    * number of records.
    */
   readonly gaps?: readonly { readonly partition: number; readonly from: number; readonly to: number }[];
+  /** Set if the server may have more than `partitions`, which this handle does not use. @internal */
+  readonly ignoresOtherPartitions?: true;
 }
 
 /**
@@ -101,7 +103,7 @@ export type Appended =
       /** The version of its last record, even if it was a duplicate; `null` unless the stream is versioned. */
       readonly version: number | null;
     }
-  /** None of the records were written. The error is one of `versionConflict`, `keyErased` and `streamFull`. */
+  /** None of the records were written. The error is one of `versionConflict`, `keyErased` and `streamFull`, or says why the server does not accept one of the records. */
   | {
       readonly refused: QuorateError;
       /**
@@ -230,6 +232,13 @@ export interface StreamEngine {
    * contains only duplicates succeeds, regardless of `expected`.
    */
   append(stream: StreamInfo, appends: readonly Append[], options?: InTransaction): Promise<readonly Appended[]>;
+  /**
+   * Whether each partition should get its own call of `append`, because partitions fail separately and the engine merges
+   * concurrent calls into requests.
+   *
+   * @internal
+   */
+  separatesPartitions?(): boolean;
   /**
    * Reads records from an offset on, without waiting for new records. A later read never shows a record below `next`
    * that this read left out.

@@ -48,9 +48,12 @@ export class Log {
   pagesAhead = 0;
   readonly #settings: RequestedSettings;
   readonly #reportTrimmed: Report;
+  readonly #usesFirstPartition: boolean;
   #opened: OpenedStream | undefined;
 
-  constructor(link: StreamLink, name: string, requested: RequestedSettings) {
+  /** @param usesFirstPartition - for dead letters, whose stream the server's own tools may have created with more */
+  constructor(link: StreamLink, name: string, requested: RequestedSettings, usesFirstPartition = false) {
+    this.#usesFirstPartition = usesFirstPartition;
     this.link = link;
     this.name = name;
     this.#settings = requested;
@@ -200,6 +203,12 @@ export class Log {
     for (const [partition, offset] of offsets)
       if (offset > bounds[partition]!.end) throw beyondEndError(info, partition, offset);
     if (partitions === undefined) return offsets;
+    // The server's own tools may have added partitions. A position needs no offset for one that never had a record.
+    if (!engine.caps.administers && partitions.some((partition) => !offsets.has(partition))) {
+      const all = await this.bounds(info, signal);
+      if (partitions.every((partition) => offsets.has(partition) || all[partition]!.end === 0))
+        return new Map(partitions.map((partition) => [partition, offsets.get(partition) ?? 0]));
+    }
     if (partitions.every((partition) => offsets.has(partition)))
       return new Map(partitions.map((partition) => [partition, offsets.get(partition)!]));
     const covered = `this one covers only partition ${[...offsets.keys()].join(', ')}`;
@@ -238,6 +247,7 @@ export class Log {
     const layout = { name, id: link.newId(), hash: HASH, partitions, versioned };
     // Set the limits only after the layout check, so that a program with the wrong layout cannot remove records.
     const info = this.#requireLayout(await link.engine.open(layout, options));
+    if (this.#usesFirstPartition) return { ...info, partitions: 1, ignoresOtherPartitions: true };
     const hasLimits = Object.entries(limits).every(([limit, value]) => info[limit as keyof StreamRetention] === value);
     return hasLimits ? info : this.#requireLayout(await link.engine.open({ ...layout, ...limits }, options));
   }

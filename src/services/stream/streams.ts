@@ -126,7 +126,7 @@ export class Streams implements AsyncDisposable {
       schema,
       format,
       dropsLateDuplicates: checkBoolean('dropLateDuplicates', options.dropLateDuplicates ?? true),
-      deadLetterAppender: (group) => this.#getAppender(deadLetterStreamName(name, group), {}),
+      deadLetterAppender: (group) => this.#getAppender(deadLetterStreamName(name, group), {}, true),
     });
   }
 
@@ -155,10 +155,11 @@ export class Streams implements AsyncDisposable {
     return this.close();
   }
 
-  #getAppender(name: string, settings: RequestedSettings): Appender {
-    const key = `${name} ${JSON.stringify(settings)}`;
+  #getAppender(name: string, settings: RequestedSettings, isDeadLetters = false): Appender {
+    const isNarrowed = isDeadLetters && !this.engine.caps.administers;
+    const key = `${name} ${JSON.stringify(settings)} ${isNarrowed}`;
     const appender =
-      this.#appenders.get(key) ?? new Appender(new Log(this.#link, name, settings), this.#pendingAppends);
+      this.#appenders.get(key) ?? new Appender(new Log(this.#link, name, settings, isNarrowed), this.#pendingAppends);
     this.#appenders.set(key, appender);
     evictOldest(this.#appenders, 2 * MAX_STREAMS);
     return appender;

@@ -18,7 +18,7 @@ import { TruncationCheck } from '../truncation-check.js';
 import { BatchLimiter } from './batch-limiter.js';
 import { handleByKey } from './by-key.js';
 import { causeOfCopy, decodeDeadLetter } from './dead-letters.js';
-import { findDeadRange, Group, waitForOffsets } from './group.js';
+import { findDeadRange, Group, trimDeadLetters, waitForOffsets } from './group.js';
 import { RecordProcessor } from './record-processor.js';
 import { handleInTransactions } from './in-transactions.js';
 import { PartitionRun, type ConsumerSource } from './partition-run.js';
@@ -287,8 +287,7 @@ export class Consumer implements AsyncDisposable {
       (signal) => waitForOffsets({ log: dead.log, group }, new Map([[0, until]]), signal),
       write,
     );
-    if (link.engine.caps.administers)
-      await dead.log.call(signal, (info, signal) => link.engine.trim(info, 0, until, { signal }));
+    await trimDeadLetters(dead.log, until, signal);
     return range.count;
   }
 

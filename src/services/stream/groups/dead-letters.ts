@@ -43,6 +43,12 @@ export interface OriginalRecord {
 /** A dead letter is a copy of the record under a new id. This header holds the original metadata and the failure. */
 const HEADER = 'quorate-dead';
 
+/** Marks a dead letter whose record was too large to copy. Copies of the letter keep the header. */
+const OMITTED_HEADER = 'quorate-omitted';
+
+/** Not JSON, so that a version that does not know the header fails the record instead of handling this text. */
+const OMITTED_DATA = '(too large to copy; read the record at its partition and offset)';
+
 type LetterMetadata = DeadLetterCause &
   Pick<StoredRecord, 'id' | 'offset' | 'time' | 'version'> & { readonly partition: number };
 
@@ -62,6 +68,15 @@ export function encodeDeadLetter(
   const { id, key, data, headers, offset, time, version } = record;
   const metadata: LetterMetadata = { ...cause, id, partition, offset, time, version };
   return { id: letterId, key, data, headers: { ...headers, [HEADER]: JSON.stringify(metadata) } };
+}
+
+/** Replaces the data and headers of a record that does not fit into a dead letter. */
+export function withoutContent(original: OriginalRecord): OriginalRecord {
+  return { ...original, record: { ...original.record, data: OMITTED_DATA, headers: { [OMITTED_HEADER]: '' } } };
+}
+
+export function lacksContent({ data, headers }: StoredRecord): boolean {
+  return data === OMITTED_DATA && OMITTED_HEADER in headers;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { asOneCall } from '../../../base/core/outcome.js';
+import { reasonOf } from '../../../base/core/reason.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { checkSignal, exponentialMs, sleep, withAnySignal, withTimeout } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -201,13 +202,12 @@ export class Group<Data = unknown> {
     const callerSignal = signalOf('dropDead', options, this.#log.link.reporting);
     const dead = await findDeadRange(this.#deadLog, this.name, callerSignal);
     if (dead === undefined || dead.count === 0) return 0;
-    const { engine } = this.#deadLog.link;
-    await asOneCall(callerSignal, (write) =>
-      this.#deadLog.call(callerSignal, async (info, signal) => {
-        await write(this.#groups.seek(info, this.name, new Map([[0, dead.until]]), { signal }));
-        if (engine.caps.administers) await engine.trim(info, 0, dead.until, { signal });
-      }),
-    );
+    await asOneCall(callerSignal, async (write) => {
+      await this.#deadLog.call(callerSignal, (info, signal) =>
+        write(this.#groups.seek(info, this.name, new Map([[0, dead.until]]), { signal })),
+      );
+      await trimDeadLetters(this.#deadLog, dead.until, callerSignal);
+    });
     return dead.count;
   }
 
@@ -363,6 +363,21 @@ export async function findDeadRange(
   const { engine } = dead.link;
   if ((await dead.link.call(callerSignal, (signal) => dead.readStoredInfo(signal))) === undefined) return undefined;
   return dead.call(callerSignal, (info, signal) => readDeadRange(engine, info, group, signal));
+}
+
+/**
+ * Deletes the dead letters that were replayed or dropped. The group's offset is not enough to hide them, since Kafka
+ * forgets it after a week. An engine that does not administer its streams may lack the permission, and then only warns.
+ */
+export async function trimDeadLetters(dead: Log, until: number, callerSignal: AbortSignal | undefined): Promise<void> {
+  const { engine, warnOnce } = dead.link;
+  try {
+    await dead.call(callerSignal, (info, signal) => engine.trim(info, 0, until, { signal }));
+  } catch (error) {
+    if (engine.caps.administers || callerSignal?.aborted === true) throw error;
+    const risk = `finished dead letters stay in ${dead.name}, and return if ${engine.name} forgets the group's offset`;
+    warnOnce(risk, 'unsafe-setting', () => `${risk}; allow deleting its records: ${reasonOf(error)}`);
+  }
 }
 
 /** Reads the offset range of a group's outstanding dead letters. @param info - the dead-letter stream */

@@ -1,5 +1,6 @@
+import { evictOldest } from '../../../base/collections/evict.js';
 import { LinkedMap } from '../../../base/collections/linked-map.js';
-import { isQuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import type { LogOptions, Report, WarnOnce } from '../../../base/core/report.js';
 import { unlessAborted } from '../../../base/waiting/index.js';
@@ -8,13 +9,20 @@ import { decideRetry } from '../../../base/waiting/retry-decision.js';
 import { trace } from '../../../io/requests/traced.js';
 import type { Query } from '../../../io/sql/query.js';
 import type { Appender } from '../appender.js';
-import type { StreamInfo } from '../engine.js';
+import { MAX_RECORDS, type NewRecord, type StoredRecord, type StreamInfo } from '../engine.js';
 import type { StreamLink } from '../log.js';
 import { positionPrefix } from '../position.js';
 import { checkRounding, parseRecord, toRecord, type Decoding, type StreamRecord } from '../record.js';
 import { handleChannel } from '../traced.js';
 import type { BatchLimiter } from './batch-limiter.js';
-import { deadLetterCauseOf, encodeDeadLetter, type DeadLetterCause, type OriginalRecord } from './dead-letters.js';
+import {
+  deadLetterCauseOf,
+  encodeDeadLetter,
+  lacksContent,
+  withoutContent,
+  type DeadLetterCause,
+  type OriginalRecord,
+} from './dead-letters.js';
 import { ReadLimiter } from './read-limiter.js';
 import type { ConsumerRules, Delivery, FailedRecord } from './rules.js';
 
@@ -61,6 +69,8 @@ export class RecordProcessor {
   readonly readLimiter = new ReadLimiter(() => this.#slotQueue.size + this.#pendingDeadLetters > 0);
   /** The FIFO queue of callers that wait for a slot. */
   readonly #slotQueue = new LinkedMap<() => void, () => void>();
+  /** The letters whose append has failed, by id. An engine without deduplication recognizes a retry by the object. */
+  readonly #unconfirmedLetters = new Map<string, NewRecord>();
   #pendingDeadLetters = 0;
 
   constructor(parts: ProcessorParts) {
@@ -95,7 +105,10 @@ export class RecordProcessor {
     stuckOptions: StuckOptions,
   ): Promise<void> {
     const { stream, group, rules, schema, handler, runner } = this.parts;
-    const copy = { ...original.record, headers: { ...original.record.headers } }; // the handler may mutate the record
+    const stored = lacksContent(original.record)
+      ? await this.#reread(info, original, delivery.signal)
+      : original.record;
+    const copy = { ...stored, headers: { ...stored.headers } }; // the handler may mutate the record
     const plain = toRecord(copy, original.partition, positionPrefix(info, original.partition), this.parts.format);
     checkRounding(plain, stream, this.parts.warnOnce);
     const record =
@@ -152,12 +165,34 @@ export class RecordProcessor {
   ): Promise<void> {
     this.#pendingDeadLetters++;
     try {
-      await this.parts.dead.append({ records: [encodeDeadLetter(letterId, original, cause)], expected: null, signal });
+      const letter = this.#unconfirmedLetters.get(letterId) ?? encodeDeadLetter(letterId, original, cause);
+      await this.#appendLetter(letter, signal).catch((error: unknown) => {
+        if (!isQuorateError(error, 'too-large')) throw error;
+        return this.#appendLetter(encodeDeadLetter(letterId, withoutContent(original), cause), signal);
+      });
     } finally {
       this.#pendingDeadLetters--;
       this.readLimiter.admit();
     }
     // `deadAt` is set if an existing dead letter was only copied, which does not count as a new one.
     if (cause.deadAt === undefined) this.counts.dead++;
+  }
+
+  async #appendLetter(letter: NewRecord, signal: AbortSignal): Promise<void> {
+    if (!this.parts.link.engine.caps.deduplicates) this.#unconfirmedLetters.set(letter.id, letter);
+    evictOldest(this.#unconfirmedLetters, MAX_RECORDS);
+    await this.parts.dead.append({ records: [letter], expected: null, signal });
+    this.#unconfirmedLetters.delete(letter.id);
+  }
+
+  /** Reads the record of a dead letter that has no copy of it. */
+  async #reread(info: StreamInfo, { record, partition }: OriginalRecord, caller: AbortSignal): Promise<StoredRecord> {
+    const { link } = this.parts;
+    const { records } = await link.call(caller, (signal) =>
+      link.engine.read(info, partition, record.offset, { signal }),
+    );
+    if (records[0]?.id === record.id) return records[0];
+    const problem = `the record ${record.id} was too large for its dead letter, and is no longer in the stream ${info.name}`;
+    throw new QuorateError('trimmed', `${problem}; drop the dead letter`);
   }
 }

@@ -4,7 +4,7 @@
 export interface KafkaClient {
   /** Creates an admin client, for offsets and metadata. */
   admin(): KafkaAdmin;
-  /** Creates a producer, for appends. */
+  /** Creates a producer, for appends if the client gives no access to its brokers. */
   producer(config: {
     idempotent: boolean;
     allowAutoTopicCreation: boolean;
@@ -82,6 +82,8 @@ export interface KafkaProducer extends KafkaConnection {
    */
   readonly send: (batch: {
     topic: string;
+    /** The number of the codec in Kafka's protocol. Set only with the option `compression`. */
+    compression?: number;
     messages: { partition: number; key: any; value: any; headers: Record<string, any> }[];
   }) => Promise<{ partition: number; baseOffset?: string }[]>;
 }

@@ -27,6 +27,13 @@ export interface KafkaStreamsOptions extends StreamsOptions {
    * @defaultValue none: the id is `STREAM.GROUP`
    */
   readonly groupIds?: Readonly<Record<string, string>>;
+  /**
+   * Compresses each appended batch. kafkajs includes gzip. Add any other codec to its `CompressionCodecs`, in readers
+   * too.
+   *
+   * @defaultValue `'none'`
+   */
+  readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd';
 }
 
 /**
@@ -38,7 +45,11 @@ export interface KafkaStreamsOptions extends StreamsOptions {
  * @throws InvalidOptionError
  */
 export function kafkaStreams(options: KafkaStreamsOptions): Streams {
-  const { kafka } = checkOptionKeys('kafkaStreams', checkOptions('options', options), `kafka groupIds ${LINK_KEYS}`);
+  const { kafka } = checkOptionKeys(
+    'kafkaStreams',
+    checkOptions('options', options),
+    `kafka groupIds compression ${LINK_KEYS}`,
+  );
   const { admin, producer, consumer } = Object(kafka) as Readonly<Record<string, unknown>>;
   if (![admin, producer, consumer].every((method) => typeof method === 'function'))
     throw new InvalidOptionError('kafka', kafka, 'a client such as new Kafka({ brokers }) of kafkajs');
@@ -90,6 +101,10 @@ class KafkaStreamEngine implements Engine.StreamEngine {
     return this.#topics.find(name, options?.signal);
   }
 
+  separatesPartitions(): boolean {
+    return this.#writer.separatesPartitions;
+  }
+
   append(stream: Engine.StreamInfo, appends: readonly Engine.Append[], options?: CallOptions): EngineResult<'append'> {
     return this.#writer.append(stream, appends, options?.signal);
   }
@@ -133,6 +148,7 @@ class KafkaStreamEngine implements Engine.StreamEngine {
   async delete(stream: Engine.StreamInfo, options?: CallOptions): Promise<void> {
     await this.#closeReader(keyOf(stream));
     await this.#topics.delete(stream, options?.signal);
+    this.#writer.forget(stream.name);
   }
 
   watch(_stream: Engine.StreamInfo, wake: (partition: null) => void): Cancel {
@@ -167,6 +183,6 @@ class KafkaStreamEngine implements Engine.StreamEngine {
 }
 
 /** The key includes the partition count, because a topic with new partitions needs a new reader. */
-function keyOf({ name, partitions }: Engine.StreamInfo): string {
-  return `${name} ${partitions}`;
+function keyOf({ name, partitions, ignoresOtherPartitions }: Engine.StreamInfo): string {
+  return `${name} ${partitions} ${ignoresOtherPartitions}`;
 }

@@ -15,6 +15,9 @@ interface KafkaError extends Error {
 
 export const NO_TOPIC = /^UNKNOWN_TOPIC_OR_PARTITION/;
 
+/** A leader has refused a batch for its content, and has stored none of it. */
+export const RECORD_REFUSED = /^(MESSAGE_TOO_LARGE|RECORD_LIST_TOO_LARGE|INVALID_RECORD)/;
+
 /** Kafka errors that a retry cannot fix, each with our error code and the remedy. */
 const PERMANENT_ERRORS: readonly (readonly [RegExp, ErrorCode, string])[] = [
   [/AUTHORIZATION_FAILED|SASL_?Authentication|SASL_MECHANISM/i, 'unauthorized', 'check the credentials and their ACLs'],

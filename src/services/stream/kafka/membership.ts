@@ -13,7 +13,7 @@ import { ignoreKafkaError, layoutChanged } from './errors.js';
 import { GroupLoop } from './group-loop.js';
 import type { GroupSession, SessionContext } from './group-session.js';
 import { OwnedPartition, type PartitionOwner } from './owned-partition.js';
-import { usesAllPartitions, type Topics } from './topics.js';
+import type { Topics } from './topics.js';
 
 /** The group that a {@link KafkaMembership} joins, and its dependencies. */
 interface MembershipContext {
@@ -203,7 +203,7 @@ export class KafkaMembership implements PartitionOwner {
   #assign(partitions: readonly number[], validUntil: number): void {
     const { stream } = this.#context;
     this.#assignedPartitions = partitions.filter((partition) => partition < stream.partitions);
-    if (this.#assignedPartitions.length < partitions.length && usesAllPartitions(stream.name))
+    if (this.#assignedPartitions.length < partitions.length && !stream.ignoresOtherPartitions)
       this.member.report(layoutChanged(stream, 'more'));
     this.#pendingRead = undefined;
     this.joins++;

@@ -36,14 +36,9 @@ const TOPIC_RESOURCE = 2;
 const POLICY_DENIED_WARNING =
   'the data null is written as JSON, and deletes no key; if the topic is compacted, grant the ACL DescribeConfigs';
 
-/** False for a dead-letter topic, which uses only partition 0 even if the broker created more. */
-export function usesAllPartitions(name: string): boolean {
-  return !/.\.[\w-]{1,48}\.dead$/.test(name);
-}
-
 /** kafkajs-compatible clients do not expose topic ids, so the stream's id is derived from the topic name. */
 function infoOf(name: string, partitions: number): StreamInfo {
-  const layout = { partitions: usesAllPartitions(name) ? partitions : 1, hash: 'murmur2', versioned: false };
+  const layout = { partitions, hash: 'murmur2', versioned: false };
   return { name, id: `kafka-${hashKey128(name).slice(0, 20)}`, ...layout, maxBytes: null, maxAgeMs: null };
 }
 
@@ -142,7 +137,7 @@ export class Topics {
     const isFresh = cached !== undefined && this.clock.now() - cached.at < METADATA_TTL_MS;
     const partitions = isFresh ? cached.partitions : await this.#recheck(stream, signal);
     if (partitions === null) throw streamDeleted(stream);
-    if (partitions !== stream.partitions && usesAllPartitions(stream.name)) throw layoutChanged(stream, partitions);
+    if (partitions !== stream.partitions && !stream.ignoresOtherPartitions) throw layoutChanged(stream, partitions);
     return request().catch((error: unknown) => {
       const cached = this.#metadata.get(stream.name);
       if (cached !== undefined) this.#metadata.set(stream.name, { ...cached, at: -Infinity });

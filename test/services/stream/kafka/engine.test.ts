@@ -100,12 +100,28 @@ describe('Kafka topics', () => {
     expect((await streams.engine.list()).map(({ name }) => name)).toEqual(['_a', 'b', 'c'.repeat(249)]);
   });
 
-  test('uses only one partition of a dead-letter topic', async (world) => {
-    world.kafka.add('orders.g.dead', 3);
-    const dead = world.streams.stream('orders.g.dead');
-    await dead.append({ data: 1 });
-    await consume(dead).group.untilCaughtUp();
-    expect([(await dead.status()).partitions, world.errors]).toEqual([1, []]);
+  test('uses all partitions of a topic that is named like a dead-letter topic', async (world) => {
+    world.kafka.add('fleet.node.dead', 3);
+    const dead = world.streams.stream('fleet.node.dead');
+    await dead.append({ key: 'c', data: 0 });
+    world.kafka.store(
+      'fleet.node.dead',
+      [0, 1, 2].map((partition) => ({ partition, key: null, value: '1', headers: {} })),
+    );
+    const consumer = consume(dead);
+    await consumer.group.untilCaughtUp();
+    expect([consumer.seen.length, (await dead.status()).partitions, world.errors]).toEqual([4, 3, []]);
+  });
+
+  test('accepts a position without the partitions that never had a record', async ({ kafka, streams }) => {
+    const add = (partition: number) => kafka.store('a.g.dead', [{ partition, key: null, value: '1', headers: {} }]);
+    kafka.add('a.g.dead', 3);
+    [0, 0].forEach(add);
+    const dead = streams.stream('a.g.dead');
+    const from = `${(await dead.status()).id}:0.1`;
+    expect(await dataOf(dead.read({ from }))).toEqual([1]);
+    add(2);
+    await expect(dataOf(dead.read({ from }))).rejects.toThrow('covers only partition 0');
   });
 
   test('rejects a versioned stream with `not-supported`', async ({ streams }) => {
@@ -145,7 +161,7 @@ describe('appending to Kafka', () => {
     await world.append(1);
     await world.append(2);
     await world.wait(15_000);
-    expect(await dataOf(world.orders.read())).toEqual([1, 1, 2]);
+    expect(await dataOf(world.orders.read())).toEqual([1, 2]);
   });
 
   test('resends an append if the response omits its partition', async (world) => {
