@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { unlessAborted, withTimeout } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import type { KafkaClient } from './client.js';
-import { clusterOf } from './cluster.js';
+import { clusterOf, isWrapped } from './cluster.js';
 import type { FetchedOffsets, OffsetCommit } from './commits.js';
 
 export interface Address {
@@ -65,8 +65,9 @@ export interface BrokerFactory {
   readonly brokerPool: { createBroker(options: { connectionPool: unknown; logger: unknown }): GroupBroker };
 }
 
-/** `null` if the client gives no such access. */
-export function brokerFactoryOf(kafka: KafkaClient): BrokerFactory | null {
+/** `null` if the client gives no such access, or wraps the method whose work the brokers would take over. */
+export function brokerFactoryOf(kafka: KafkaClient, replaced: 'admin' | 'consumer'): BrokerFactory | null {
+  if (isWrapped(kafka, replaced)) return null;
   const cluster = clusterOf(kafka) as Partial<BrokerFactory> | null;
   const isFactory = cluster?.connectionPoolBuilder !== undefined && cluster.brokerPool?.createBroker !== undefined;
   return isFactory ? (cluster as BrokerFactory) : null;

@@ -1,14 +1,13 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { reasonOf } from '../../../base/core/reason.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { KeyedMutex } from '../../../base/waiting/index.js';
-import { unavailableError, UnconfirmedError } from '../../../io/client/errors.js';
+import { unavailableError } from '../../../io/client/errors.js';
 import type { Append } from '../engine.js';
 import { nextRequest, type Answers, type Delivery } from './answers.js';
 import type { KafkaProducer } from './client.js';
 import { connectClient, Connection } from './connection.js';
-import { fromKafka, ignoreKafkaError } from './errors.js';
+import { ignoreKafkaError } from './errors.js';
 import type { Topics } from './topics.js';
 
 /**
@@ -17,12 +16,10 @@ import type { Topics } from './topics.js';
  */
 const NO_PRODUCER_ID = /BrokerNotFound|DoesNotSupportApiKey|^CLUSTER_AUTHORIZATION_FAILED/;
 
-/** A broker gives these errors before it writes. */
-const NOT_WRITTEN = /^(NOT_ENOUGH_REPLICAS|UNKNOWN_TOPIC_OR_PARTITION)$/;
-
 /**
  * Appends through the client's own producer, where `Producer` cannot work. Each topic has at most one request in flight,
- * even after its caller has given up, so a late request cannot reorder records.
+ * even after its caller has given up, so a late request cannot reorder records. If `send` itself fails, the
+ * retry has another producer id, and may store the records again.
  */
 export class ClientProducer {
   readonly #producer: Connection<KafkaProducer>;
@@ -68,19 +65,12 @@ export class ClientProducer {
    * Sends one request, and notes its results. Some appends may get no result: kafkajs omits a partition that moves to a
    * broker which has already responded.
    */
-  #send({ topic, toMessages, appends: all }: Delivery, appends: readonly Append[]): Promise<void> {
+  #send({ topic, toMessages }: Delivery, appends: readonly Append[]): Promise<void> {
     const compression = this.#compression;
     const request = { topic, messages: appends.flatMap(toMessages), ...(compression > 0 && { compression }) };
     const partitions = new Set(appends.map(({ partition }) => partition));
     return this.#producer.use(async (producer) => {
-      const written = await producer.send(request).catch((error: unknown) => {
-        // The next producer has another id, so the broker would store a resend again.
-        const wasRefused = partitions.size === 1 && NOT_WRITTEN.test(`${(Object(error) as { type?: string }).type}`);
-        const problem = `Kafka did not confirm an append to the topic ${topic}, which may be stored: ${reasonOf(error)}`;
-        if (!wasRefused && isTemporary(fromKafka(error)))
-          this.#answers.refuse(this.#answers.lacking(all), new UnconfirmedError(problem));
-        throw error;
-      });
+      const written = await producer.send(request);
       const stored = written.filter(
         ({ partition, baseOffset }) => partitions.has(partition) && Number(baseOffset) >= 0,
       );

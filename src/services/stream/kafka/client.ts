@@ -4,7 +4,7 @@
 export interface KafkaClient {
   /** Creates an admin client, for offsets and metadata. */
   admin(): KafkaAdmin;
-  /** Creates a producer, for appends if the client gives no access to its brokers. */
+  /** Creates a producer, for appends if the client is wrapped. */
   producer(config: {
     idempotent: boolean;
     allowAutoTopicCreation: boolean;

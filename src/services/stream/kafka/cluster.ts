@@ -86,6 +86,14 @@ export function clusterOf(kafka: KafkaClient): Cluster | null {
   return found;
 }
 
+/**
+ * Whether the program or a tracing library has replaced a method of kafkajs. Such a wrapper may add headers or rename
+ * groups, so requests must go through it. Only the source text reveals a patched prototype; minifiers keep this key.
+ */
+export function isWrapped(kafka: KafkaClient, method: keyof KafkaClient): boolean {
+  return !Function.prototype.toString.call(Reflect.get(kafka, method)).includes('instrumentationEmitter');
+}
+
 /** Returns the committed records from an offset on, without transaction markers and aborted records. */
 export function committedMessagesOf(
   { messages, abortedTransactions = [] }: FetchedPartition,

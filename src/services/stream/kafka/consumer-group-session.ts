@@ -5,7 +5,7 @@ import type { GroupSession, SessionContext } from './group-session.js';
 import { ConsumerSession } from './session.js';
 
 /**
- * Takes part in a group through a paused kafkajs consumer, for clients that give no access to their brokers. That
+ * Takes part in a group through a paused kafkajs consumer, for clients that wrap it or hide their brokers. That
  * consumer rejoins without waiting for the drain. Handlers can finish and commit only if their partition stays here.
  */
 export class ConsumerGroupSession extends ConsumerSession implements GroupSession {

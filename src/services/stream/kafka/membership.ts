@@ -196,7 +196,7 @@ export class KafkaMembership implements PartitionOwner {
         return this.#drain();
       },
     };
-    const factory = brokerFactoryOf(topics.kafka);
+    const factory = brokerFactoryOf(topics.kafka, 'consumer');
     return factory === null ? new ConsumerGroupSession(context) : new GroupLoop(context, factory);
   }
 

@@ -75,7 +75,7 @@ export class Topics {
   /** `null` if the client does not let us open connections of our own. */
   get brokers(): Brokers | null {
     if (this.#brokers !== undefined) return this.#brokers;
-    const factory = brokerFactoryOf(this.kafka);
+    const factory = brokerFactoryOf(this.kafka, 'admin');
     return (this.#brokers = factory && new Brokers(factory, this.clock));
   }
 

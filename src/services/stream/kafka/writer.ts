@@ -4,6 +4,7 @@ import { unlessAborted } from '../../../base/waiting/index.js';
 import type { Append, Appended, StreamInfo } from '../engine.js';
 import { Answers, type Delivery } from './answers.js';
 import { ClientProducer } from './client-producer.js';
+import { isWrapped } from './cluster.js';
 import { Producer } from './producer.js';
 import { lacksOriginalKey, mayDelete, toMessage } from './record.js';
 import type { Topics } from './topics.js';
@@ -22,12 +23,14 @@ export class Writer {
   readonly #answers = new Answers();
   readonly #compression: number;
   readonly #fallback: ClientProducer;
+  readonly #isWrapped: boolean;
   #producer: Producer | undefined;
 
   /** @throws InvalidOptionError */
   constructor(topics: Topics, options: LogOptions & { readonly compression?: string }) {
     const { compression = 'none' } = options;
     this.#topics = topics;
+    this.#isWrapped = isWrapped(topics.kafka, 'producer');
     this.#compression = CODECS.indexOf(compression);
     if (this.#compression < 0) throw new InvalidOptionError('compression', compression, `one of ${CODECS.join(', ')}`);
     this.#fallback = new ClientProducer(topics, this.#answers, this.#compression, options);
@@ -67,7 +70,7 @@ export class Writer {
 
   #getProducer(): Producer | undefined {
     const { brokers, leaders, clock } = this.#topics;
-    if (!brokers || !leaders) return undefined;
+    if (this.#isWrapped || !brokers || !leaders) return undefined;
     const parts = { brokers, leaders, clock, answers: this.#answers, compression: this.#compression };
     return (this.#producer ??= new Producer(parts));
   }

@@ -32,6 +32,8 @@ export class FakeKafka implements Kafka.KafkaClient {
   readonly calls: (readonly [string, unknown])[] = [];
   /** One-time overrides, by method name. Each receives a function that makes the original call. */
   readonly instead = new Map<string, (call: () => Promise<never>) => Promise<unknown>>();
+  /** The methods of kafkajs have this name in their source, which tells them from a wrapper. */
+  readonly instrumentationEmitter = new EventEmitter();
   connections = 0;
   /** Whether partition assigners get a cluster, as in kafkajs. */
   offersCluster = false;
@@ -76,6 +78,7 @@ export class FakeKafka implements Kafka.KafkaClient {
   }
 
   admin(): Kafka.KafkaAdmin {
+    this.instrumentationEmitter.emit('admin');
     const each = <Result>(topic: string, answer: (log: Partition, partition: number) => Result) =>
       this.partitionsOf(topic).map((log, partition) => ({ partition, ...answer(log, partition) }));
     return this.connection<Kafka.KafkaAdmin>({
@@ -106,6 +109,7 @@ export class FakeKafka implements Kafka.KafkaClient {
   }
 
   producer(config: unknown): Kafka.KafkaProducer {
+    this.instrumentationEmitter.emit('producer');
     this.calls.push(['producer', config]);
     const send: Kafka.KafkaProducer['send'] = async ({ topic, messages }) => {
       const partitions = this.partitionsOf(topic);
@@ -118,6 +122,7 @@ export class FakeKafka implements Kafka.KafkaClient {
   }
 
   consumer(config: Config): Kafka.KafkaConsumer {
+    this.instrumentationEmitter.emit('consumer');
     if (config.partitionAssigners !== undefined) {
       if (this.offersCluster) (config.partitionAssigners[0] as (given: object) => void)({ cluster: this.cluster });
       return {} as never;

@@ -57,9 +57,9 @@ describe('a retried append on Kafka is stored once', () => {
     expect(stored(world.kafka, 0, 'orders.g.dead')).toEqual([1]);
   });
 
-  test('or ends as `unknown`, if the producer of a wrapped client gives up', async (world) => {
-    world.kafka.brokers.loseAnswer('send', closed());
-    await expect(world.append(1)).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+  test('if the producer of a wrapped client gives up before it reaches the leader', async (world) => {
+    world.failOnce('send', closed());
+    await world.append(1);
     await world.append(2);
     expect(stored(world.kafka)).toEqual([1, 2]);
   });
