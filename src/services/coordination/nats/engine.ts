@@ -179,7 +179,7 @@ export class NatsEngine implements StoreEngine {
       const write = (expected?: number) => this.#entries.put(callSignal, key, value, { expected, session });
       let sequence = await write(ifRevision === undefined ? undefined : Number(ifRevision));
       // A create-only write also fails if the key has a tombstone, so retry with the tombstone's sequence. Several
-      // attempts may be needed, because the tombstone can be removed between the read and the write.
+      // attempts may be needed, because the tombstone can be replaced by a spare, and then removed, meanwhile.
       for (let reads = 0; sequence === null && ifRevision === 0n && reads < 3; reads++) {
         const found = await this.#entries.find(callSignal, key);
         if (found.entry !== null) break;
@@ -200,7 +200,7 @@ export class NatsEngine implements StoreEngine {
         if (entry.revision === triedRevision)
           throw unavailableError(this.name, 'an outdated leader answered', { outcome: 'failed' });
         triedRevision = entry.revision;
-        if (!(await this.#entries.remove(callSignal, entry))) continue;
+        if ((await this.#entries.remove(callSignal, entry)) === null) continue;
         this.#keysBySession.get(entry.session)?.delete(key);
         return true;
       }

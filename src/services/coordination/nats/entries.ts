@@ -90,6 +90,7 @@ export class NatsEntries {
       ...options,
       bucket: this.#bucket,
       revivesReplaced: () => revivesReplaced(link.server),
+      hasRoom: () => this.#quota.hasRoomForTombstones,
       readState: (signal) => this.state(signal),
       write: (signal, key, expected, headers) => this.#write(signal, decodeKey(key), '', expected, headers),
     });
@@ -144,7 +145,8 @@ export class NatsEntries {
    */
   async #deleteExpired(signal: AbortSignal, { entry, sequence }: KeyLookup): Promise<KeyLookup> {
     try {
-      if (await this.remove(signal, entry!)) return { entry: null, sequence: 0 };
+      const last = await this.remove(signal, entry!);
+      if (last !== null) return { entry: null, sequence: last };
     } catch (error) {
       // A read-only user cannot delete the entry. Treating it as gone is still safe, because such a user cannot acquire
       // locks.
@@ -235,8 +237,8 @@ export class NatsEntries {
     return this.#quota.use(3 * byteLength(key) + byteLength(value), () => this.state(signal), write);
   }
 
-  /** Deletes an entry unless it was written again. */
-  async remove(signal: AbortSignal, { key, revision, session }: OwnedEntry): Promise<boolean> {
+  /** Deletes an entry. Resolves with its tombstone's sequence (0 for none), or `null` if it was written again. */
+  async remove(signal: AbortSignal, { key, revision, session }: OwnedEntry): Promise<number | null> {
     const message = { key: encodeKey(key), sequence: Number(revision) };
     try {
       return await this.#tombstones.write(signal, message, session !== '');
@@ -246,7 +248,7 @@ export class NatsEntries {
       const isSafe = config.max_msgs_per_subject === 1 && !(config.deny_delete && config.deny_purge);
       if (!isSafe) throw error;
       // The bucket is too full for a tombstone, so remove the message directly, which needs no free space.
-      return this.#bucket.remove(signal, message, config);
+      return (await this.#bucket.remove(signal, message, config)) ? 0 : null;
     }
   }
 

@@ -7,6 +7,9 @@ import type { BucketState } from './bucket.js';
  */
 const USABLE_FRACTION = 0.9;
 
+/** The fraction of a bucket up to which tombstones may stay. They take space that deleting keys cannot free. */
+const TOMBSTONE_FRACTION = 0.1;
+
 /** An upper bound on a message's size beyond its key and value. */
 const OVERHEAD_BYTES = 256;
 
@@ -18,10 +21,19 @@ export class BucketQuota {
   /** Whether the bucket had a limit when it was last seen. */
   #isLimited = false;
   #bytesInFlight = 0;
+  #hasRoomForTombstones = true;
+
+  /** Whether the bucket was far from its limits when it was last seen. Writes do not track `max_msgs`. */
+  get hasRoomForTombstones(): boolean {
+    return this.#hasRoomForTombstones;
+  }
 
   /** Records whether the bucket has a limit. */
   observe(state: BucketState): BucketState {
-    this.#isLimited = state.config.max_bytes > 0;
+    const { max_bytes: maxBytes, max_msgs: maxMessages } = state.config;
+    this.#isLimited = maxBytes > 0;
+    const isFilling = this.#isLimited && state.bytes >= TOMBSTONE_FRACTION * maxBytes;
+    this.#hasRoomForTombstones = !isFilling && maxMessages <= 0;
     return state;
   }
 

@@ -5,12 +5,14 @@
  * their files again, and the newest message of each key that was not removed explicitly becomes current. So removing a
  * tombstone lets the deleted value come back. On these servers, a tombstone is therefore:
  *
- * - kept, if the key is an ordinary one. Only this is safe in every case.
+ * - kept, if the key is an ordinary one and there is room. Only this is safe in every case.
  * - replaced by a spare tombstone, if keys of its kind come and go all the time. The spare is then removed, so a crash
  *   brings back the first tombstone instead of the value. That holds unless the value is in an earlier file, which
  *   outlives the file of the tombstone.
  */
 import type { MsgHdrs } from '@nats-io/transport-node';
+import { evictOldest } from '../../../base/collections/evict.js';
+import { isQuorateError } from '../../../base/core/errors.js';
 import type { Bucket, BucketState, Message } from './bucket.js';
 import { decodeKey } from './keys.js';
 
@@ -20,6 +22,8 @@ export interface TombstonesOptions {
   readonly headers: () => MsgHdrs;
   /** Whether a crash of the server brings replaced messages back. */
   readonly revivesReplaced: () => boolean;
+  /** Whether the bucket's limits leave room for tombstones that stay. */
+  readonly hasRoom: () => boolean;
   readonly readState: (signal: AbortSignal) => Promise<BucketState>;
   /** Writes an empty message after the sequence `expected`. Resolves with its sequence, or `null` after a conflict. */
   readonly write: (signal: AbortSignal, key: string, expected: number, headers: MsgHdrs) => Promise<number | null>;
@@ -34,8 +38,14 @@ export const OPERATION_HEADER = 'KV-Operation';
 /** The header that marks a tombstone as `kept` or `spare`. */
 const ROLE_HEADER = 'Quorate-Tombstone';
 
-/** A listing removes the kept tombstones that it finds beyond this number, since each of them costs it a read. */
+/**
+ * How many tombstones a process keeps under one first key segment. A listing removes those that it finds beyond this
+ * number, since each of them costs it a read.
+ */
 export const MAX_KEPT = 10_000;
+
+/** For how many first key segments the kept tombstones are counted. */
+const MAX_SEGMENTS = 1000;
 
 /** How many tombstones are removed at once. Later listings find the others. */
 const MAX_REMOVALS = 1000;
@@ -46,27 +56,41 @@ const MAX_REMOVALS = 1000;
  */
 const STALE_AGE = 100;
 
-/** Matches the keys of `Tasks`, which deletes some for every task, and counts keys without reading them. */
-const TASK_KEY = /(^|\/)tasks\/[^/]+\/./;
+/**
+ * Matches the keys that the library deletes for every task or idempotent request. `Tasks` also counts its keys without
+ * reading them.
+ */
+const SHORT_LIVED_KEY = /(^|\/)(tasks\/[^/]+|idempotency\/(keys|expiry))\/./;
 
 /** Writes and removes the tombstones of a bucket. */
 export class Tombstones {
   readonly #options: TombstonesOptions;
   /** The sequences of the tombstones that are being removed. */
   readonly #removing = new Set<number>();
+  /** How many tombstones this process has kept, by first key segment. */
+  readonly #keptCounts = new Map<string, number>();
 
   constructor(options: TombstonesOptions) {
     this.#options = options;
   }
 
-  /** Writes a tombstone over a value. Resolves with `false` if the key was written again. */
-  async write(signal: AbortSignal, value: Omit<Tombstone, 'headers'>, hasSession: boolean): Promise<boolean> {
+  /** Writes a tombstone over a value. Resolves with its sequence, or `null` if the key was written again. */
+  async write(signal: AbortSignal, value: Omit<Tombstone, 'headers'>, hasSession: boolean): Promise<number | null> {
     const { key } = value;
-    const isKept = this.#options.revivesReplaced() && !hasSession && !TASK_KEY.test(decodeKey(key));
+    const isKept = !hasSession && this.#reserve(decodeKey(key));
     const headers = this.#createHeaders(isKept ? 'kept' : undefined);
     const sequence = await this.#options.write(signal, key, value.sequence, headers);
     if (sequence !== null && !isKept) this.#removeLater({ key, sequence, headers });
-    return sequence !== null;
+    return sequence;
+  }
+
+  /** Decides whether a key's tombstone is kept, and counts it if so. */
+  #reserve(key: string): boolean {
+    if (!this.#options.revivesReplaced() || !this.#options.hasRoom() || SHORT_LIVED_KEY.test(key)) return false;
+    const segment = key.slice(0, key.indexOf('/') + 1);
+    const count = (this.#keptCounts.get(segment) ?? 0) + 1;
+    evictOldest(this.#keptCounts.set(segment, count), MAX_SEGMENTS);
+    return count <= MAX_KEPT;
   }
 
   /**
@@ -96,7 +120,13 @@ export class Tombstones {
     // Read the current settings: an operator may have enabled per-key history, in which case nothing was replaced.
     const { config } = await readState(signal);
     const needsSpare = revivesReplaced() && config.max_msgs_per_subject === 1 && headers?.get(ROLE_HEADER) !== 'spare';
-    const last = needsSpare ? await write(signal, key, sequence, this.#createHeaders('spare')) : sequence;
+    const unlessFull = (error: unknown): number => {
+      if (!isQuorateError(error, 'store-full')) throw error;
+      return sequence; // a full bucket has no room for a spare, and needs the removal most
+    };
+    const last = needsSpare
+      ? await write(signal, key, sequence, this.#createHeaders('spare')).catch(unlessFull)
+      : sequence;
     if (last !== null) await bucket.remove(signal, { key, sequence: last }, config);
   }
 

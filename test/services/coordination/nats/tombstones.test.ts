@@ -1,6 +1,6 @@
 import { headers } from '@nats-io/transport-node';
 import { describe, expect, it, vi } from 'vitest';
-import { MAX_KEPT } from '../../../../src/services/coordination/nats/tombstones.js';
+import { MAX_KEPT, Tombstones, type TombstonesOptions } from '../../../../src/services/coordination/nats/tombstones.js';
 import { FakeNatsBuckets } from '../../../support/servers/fake-nats-buckets.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 import { onFakeNats } from '../on-mocks.js';
@@ -22,7 +22,7 @@ async function open(version = '2.10.27') {
     for (let n = 0; n < count; n++)
       stream.messages.push({ ...empty, subject: `$KV.quorate.q.${n}`, seq: ++stream.last });
   };
-  return { time, nats, store, other, reads, addTombstones, settle: () => time.clock.run(10) };
+  return { time, nats, jetStream, store, other, reads, addTombstones, settle: () => time.clock.run(10) };
 }
 
 describe('after a crash of NATS 2.10 or newer', () => {
@@ -38,7 +38,14 @@ describe('after a crash of NATS 2.10 or newer', () => {
     expect(await keysOf(store)).toEqual(['ann']);
   });
 
-  it.each(['lock', 'tasks/mail/tasks/7'])('%s stays deleted, although its tombstone was removed', async (key) => {
+  const churning = [
+    'lock',
+    'tasks/mail/tasks/7',
+    'app/tasks/mail/tasks/7',
+    'idempotency/keys/7',
+    'idempotency/expiry/7',
+  ];
+  it.each(churning)('%s stays deleted, although its tombstone was removed', async (key) => {
     const { nats, store, settle } = await open();
     await store.put(key, '', key === 'lock' ? { session: await store.openSession({ ttlMs: 60_000 }) } : {});
     await store.delete(key);
@@ -60,6 +67,63 @@ it('the removal of a tombstone spares a value that is written meanwhile', async 
   await store.delete('a');
   await settle();
   expect((await store.get('a'))?.text).toBe('new');
+});
+
+it('a create-only write takes over an expired key, however the removal of its tombstone interleaves', async () => {
+  const { nats, jetStream, store, other } = await open();
+  await other.put('a', '', { session: await other.openSession({ ttlMs: 60_000 }) });
+  nats.stream('KV_quorate_sessions_60').messages = [];
+  vi.spyOn(jetStream.manager.streams, 'deleteMessage').mockResolvedValue(true);
+  const publish = jetStream.client.publish.bind(jetStream.client);
+  vi.spyOn(jetStream.client, 'publish').mockImplementation(async (subject, data, options) => {
+    if (options?.headers?.get('Quorate-Tombstone') === 'spare') return new Promise(() => {});
+    // The tombstone becomes a spare, and the spare goes, each just before the write that expects it.
+    const [stream, expected] = [nats.stream(), options?.expect?.lastSubjectSequence];
+    if (expected === 2) stream.messages = [{ ...stream.messages[0]!, seq: ++stream.last }];
+    if (expected === 3) stream.messages = [];
+    return publish(subject, data, options);
+  });
+  expect(await store.put('a', '', { ifRevision: 0n })).toBe(4n);
+});
+
+it.each([
+  ['2.15.1', { max_bytes: 10_000 }, 999, 1],
+  ['2.15.1', { max_bytes: 10_000 }, 1000, 0],
+  ['2.15.1', { max_msgs: 10_000 }, 0, 0],
+  ['2.9.21', {}, 0, 0],
+])('on NATS %s, a bucket with %o and %i bytes keeps %i tombstones', async (version, limit, bytes, count) => {
+  const { nats, store, settle } = await open(version);
+  Object.assign(nats.stream().config, limit);
+  await store.put('a', new Uint8Array(bytes));
+  await store.list('');
+  await store.delete('a');
+  await settle();
+  expect(nats.stream().messages).toHaveLength(count);
+});
+
+it('a tombstone is removed from a bucket that is too full for a spare', async () => {
+  const { nats, store, addTombstones, settle } = await open();
+  addTombstones(1);
+  nats.stream().last = 200;
+  nats.beforeWrite.push(() => Promise.reject(new Error('maximum bytes exceeded')));
+  await store.list('');
+  await settle();
+  expect(nats.stream().messages).toEqual([]);
+});
+
+it('a process keeps a limited number of tombstones under each first segment, without a listing', async () => {
+  const kept: string[] = [];
+  const tombstones = new Tombstones({
+    headers,
+    revivesReplaced: () => true,
+    hasRoom: () => true,
+    inBackground() {},
+    write: async (_signal, key, _expected, header) => (header.has('Quorate-Tombstone') ? kept.push(key) : 1),
+  } as Partial<TombstonesOptions> as TombstonesOptions);
+  const remove = (key: string) => tombstones.write(new AbortController().signal, { key, sequence: 1 }, false);
+  for (let n = 0; n < MAX_KEPT + 5; n++) await remove(`carts.${n}.items`);
+  await remove('admins.eve');
+  expect(kept.slice(MAX_KEPT - 1)).toEqual([`carts.${MAX_KEPT - 1}.items`, 'admins.eve']);
 });
 
 it.each([
@@ -84,12 +148,19 @@ it('a spare tombstone is removed without another write', async () => {
   expect(nats.stream()).toMatchObject({ messages: [], last: 200 });
 });
 
-it('a listing removes only the kept tombstones beyond the limit', { timeout: 60_000 }, async () => {
-  const { nats, store, addTombstones, settle } = await open();
-  addTombstones(MAX_KEPT + 5, 'kept');
-  await store.list('q/');
-  await settle();
-  expect(nats.stream().messages).toHaveLength(MAX_KEPT);
+it('a reader removes only the kept tombstones beyond the limit, and at most 1,000 at once', () => {
+  const inBackground = vi.fn();
+  const sweep = new Tombstones({ inBackground } as Partial<TombstonesOptions> as TombstonesOptions).sweeper(1e6);
+  const kept = headers();
+  kept.set('Quorate-Tombstone', 'kept');
+  const find = (from: number, count: number): void => {
+    for (let n = 0; n < count; n++) sweep({ key: 'a', sequence: from + n, headers: kept });
+  };
+  find(1, MAX_KEPT + 5);
+  find(MAX_KEPT + 1, 5); // these are being removed already
+  expect(inBackground).toHaveBeenCalledTimes(5);
+  find(2 * MAX_KEPT, 2000);
+  expect(inBackground).toHaveBeenCalledTimes(1000);
 });
 
 it.each([undefined, 5])('a repeated listing with limit %s skips known tombstones, and sees changes', async (limit) => {
