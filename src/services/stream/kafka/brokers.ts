@@ -124,15 +124,16 @@ export class Brokers implements Cluster {
   /** The first metadata, or else the errors of the brokers that answered in time. */
   async #firstAnswerOf(requests: readonly Promise<Metadata>[]): Promise<Metadata | unknown[]> {
     const failures: unknown[] = [];
-    const refused = deferred<undefined>();
+    const answered = deferred<unknown>();
     for (const request of requests)
       request.catch((error: unknown) => {
         failures.push(error);
-        if (isRefusal(error)) refused.resolve(undefined);
+        if (isRefusal(error)) answered.resolve(error);
       });
     const any = Promise.any(requests).catch(() => failures);
-    const early = await Promise.race([any, refused.promise]);
-    return early ?? (await waitAtMost({ clock: this.#clock, timeoutMs: OBJECTION_MS }, any)) ?? failures;
+    void any.then(answered.resolve);
+    await answered.promise;
+    return (await waitAtMost({ clock: this.#clock, timeoutMs: OBJECTION_MS }, any)) ?? failures;
   }
 
   /** Refreshes the list of brokers. kafkajs hides the list if a topic has an error, so this asks about all topics. */
