@@ -143,6 +143,13 @@ export function createAsyncStorage<Value>(): AsyncStorage<Value> | undefined {
   return storage;
 }
 
+/** Whether an `AsyncLocalStorage` slows every promise of the process while it is in use, as it does before Node.js 24. */
+export function hasSlowAsyncStorage(): boolean {
+  const { process } = globalThis as { readonly process?: { readonly versions?: Record<string, string | undefined> } };
+  const { node, bun, deno } = process?.versions ?? {};
+  return Number.parseInt(node ?? '') < 24 && (bun ?? deno) === undefined && !isWorkerd;
+}
+
 /** The subset of `AsyncResource` that this library uses. */
 interface AsyncContext {
   runInAsyncScope(work: () => void): void;

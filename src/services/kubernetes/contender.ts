@@ -36,9 +36,9 @@ export class Contender {
     const { key, settings } = this.#remote;
     const wait = (signal = new AbortController().signal): Promise<LeaseGrant> => {
       const queue = LocalLockQueue.of(this, key);
-      const acquisition = queue.enter(false, signal, () =>
-        this.#withClaim((claim) => this.#pollUntilAcquired(claim, queue, signal)),
-      );
+      const poll = (sharedSignal: AbortSignal): Promise<LeaseGrant> =>
+        this.#withClaim((claim) => this.#pollUntilAcquired(claim, queue, sharedSignal));
+      const acquisition = queue.enter(false, signal, poll, key);
       return holdProcessUntil(settings.clock, acquisition);
     };
     const names = { call, what: `the Lease ${key}` };

@@ -1,34 +1,18 @@
 import { ClosedError, QuorateError } from '../../base/core/errors.js';
-import { isCausedByAbort } from '../../base/core/interruption.js';
 import { checkFunction } from '../../base/core/options.js';
 import type { Report } from '../../base/core/report.js';
-import {
-  after,
-  deferred,
-  onAbort,
-  sleep,
-  sleepInBackground,
-  holdProcessUntil,
-  withAnySignal,
-  withTimeout,
-} from '../../base/waiting/index.js';
+import { after, deferred, sleep, holdProcessUntil, withAnySignal, withTimeout } from '../../base/waiting/index.js';
 import { throttleReports } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
 import type { Grant } from '../coordination/recipes/grant.js';
+import { TermLoop } from '../coordination/recipes/term-loop.js';
 import { signalOf, type LockOptions } from '../coordination/waits.js';
 import { Contender } from './contender.js';
 import type { LeaseGrant } from './grant.js';
 import type { LeaseHolder } from './lease.js';
 import { checkLeaseOptions, longestPollMs, pollMs, type LeaseOptions } from './options.js';
 import { RemoteLease } from './remote-lease.js';
-
-/** A period in which this candidate is the leader. */
-interface LeaderTerm {
-  readonly grant: LeaseGrant;
-  /** Resolves when the work of `run` has stopped. */
-  readonly stopped: Promise<void>;
-}
 
 /**
  * Elects a leader on a Lease object of Kubernetes, by the rules of client-go: programs in Go can be candidates for the
@@ -42,8 +26,9 @@ export class LeaseElection implements AsyncDisposable {
   readonly #contender: Contender;
   readonly #closing = new AbortController();
   #closed: Promise<void> | null = null;
-  #resignation = new AbortController();
-  #term: LeaderTerm | null = null;
+  readonly #terms: TermLoop<LeaseGrant>;
+  /** Resolves when the work of the latest term of `run` has stopped. */
+  #stopped = Promise.resolve();
 
   /**
    * @param name - the name of the Lease, which is created if it is missing
@@ -52,6 +37,18 @@ export class LeaseElection implements AsyncDisposable {
   constructor(client: KubernetesClient, name: string, options?: LeaseOptions) {
     this.#remote = new RemoteLease(client, checkLeaseOptions('LeaseElection', client, name, options));
     this.#contender = new Contender(this.#remote, { abortsOnRelease: true });
+    const { settings } = this.#remote;
+    this.#terms = new TermLoop({
+      clock: settings.clock,
+      report: settings.report,
+      betweenTermsMs: longestPollMs(settings),
+      acquire: (limits) => this.#contender.acquire('campaign', limits),
+    });
+  }
+
+  /** Whether this candidate leads, and has not been asked to stop. See `isLeader` of `Election`. */
+  get isLeader(): boolean {
+    return this.#terms.isLeader;
   }
 
   /**
@@ -71,12 +68,7 @@ export class LeaseElection implements AsyncDisposable {
     const { signal: closing } = this.#closing;
     const callerSignal = signalOf('run', options, this.#remote.settings);
     closing.throwIfAborted();
-    const terms = withAnySignal([callerSignal, closing], async (signal) => {
-      while (!signal.aborted) {
-        await this.#serveTerm(work, signal);
-        await sleepInBackground(settings.clock, longestPollMs(settings), signal);
-      }
-    });
+    const terms = this.#terms.run([callerSignal, closing], ({ stop }) => this.#serveTerm(work, stop).then(() => true));
     await holdProcessUntil(settings.clock, terms);
     callerSignal?.throwIfAborted();
   }
@@ -88,8 +80,9 @@ export class LeaseElection implements AsyncDisposable {
    * @throws TimeoutError with outcome `failed` after `timeoutMs`; ClosedError after `resign` or `close`
    * @throws KubernetesError for a failure that waiting cannot fix, such as a missing permission or namespace
    */
-  campaign(options: LockOptions = {}): Promise<Grant> {
-    return this.#campaign(options, Promise.resolve());
+  async campaign(options: LockOptions = {}): Promise<Grant> {
+    signalOf('campaign', { signal: options.signal });
+    return this.#terms.campaign(options, this.#closing.signal);
   }
 
   /**
@@ -136,66 +129,40 @@ export class LeaseElection implements AsyncDisposable {
     return this.close();
   }
 
-  async #campaign({ signal: callerSignal, ...options }: LockOptions, stopped: Promise<void>): Promise<LeaseGrant> {
-    const stopSignals = [this.#closing.signal, this.#resignation.signal];
-    const grant = await withAnySignal([signalOf('campaign', { signal: callerSignal }), ...stopSignals], (signal) =>
-      this.#contender.acquire('campaign', { ...options, signal }),
-    );
-    this.#term = { grant, stopped };
-    const abortedSignal = stopSignals.find(({ aborted }) => aborted); // closed or resigned just as the campaign was won
-    if (abortedSignal === undefined) return grant;
-    await grant.release();
-    throw abortedSignal.reason;
-  }
-
   async #stepDown(reason: ClosedError): Promise<void> {
     const { clock, ttlMs } = this.#remote.settings;
-    const [term, settled] = [this.#term, this.#contender.settled()];
-    this.#resignation.abort(reason);
-    this.#resignation = new AbortController();
-    if (term !== null) {
-      term.grant.stopWork(reason);
+    const [grant, stopped, settled] = [this.#terms.grant, this.#stopped, this.#contender.settled()];
+    this.#terms.resign(reason);
+    if (grant !== null) {
+      grant.interrupt(reason);
       const what = `the request to stop the work of the leader of ${this.#remote.key}`;
-      await withTimeout({ clock, timeoutMs: ttlMs, what }, () => term.stopped);
-      await term.grant.release();
+      await withTimeout({ clock, timeoutMs: ttlMs, what }, () => stopped);
+      await grant.release();
     }
     await holdProcessUntil(clock, settled);
   }
 
   /** Campaigns, does the work, and releases the Lease when that has stopped. */
-  async #serveTerm(work: (grant: Grant) => unknown, signal: AbortSignal): Promise<void> {
-    const { signal: resigned } = this.#resignation;
-    const stopped = deferred();
+  async #serveTerm(work: (grant: Grant) => unknown, stop: AbortSignal): Promise<void> {
     let grant: LeaseGrant;
     try {
-      grant = await this.#campaign({ signal }, stopped.promise);
+      grant = await this.#terms.campaign({ signal: stop }, this.#closing.signal);
     } catch (error) {
-      stopped.resolve();
-      if (!signal.aborted && !resigned.aborted) throw error;
+      if (!stop.aborted) throw error;
       return this.#contender.settled();
     }
-    const stopWork = (): void => grant.stopWork(signal.reason);
-    const unwatch = onAbort(signal, stopWork);
-    if (signal.aborted) stopWork();
-    await this.#runWork(work, grant);
-    unwatch();
+    const stopped = deferred();
+    this.#stopped = stopped.promise;
+    await this.#terms.lead(grant, stop, async () => {
+      const unwatch = this.#reportOverrun(grant);
+      try {
+        await work(grant);
+      } finally {
+        unwatch();
+      }
+    });
     stopped.resolve();
     await grant.release();
-  }
-
-  /** Resolves when the work has thrown, or when it has returned and its signal has aborted. */
-  async #runWork(work: (grant: Grant) => unknown, grant: LeaseGrant): Promise<void> {
-    const { clock, report } = this.#remote.settings;
-    const { signal } = grant;
-    const unwatch = this.#reportOverrun(grant);
-    try {
-      if (!signal.aborted) await work(grant);
-    } catch (error) {
-      return isCausedByAbort(error, signal) ? undefined : report(error);
-    } finally {
-      unwatch();
-    }
-    await sleepInBackground(clock, Infinity, signal);
   }
 
   /** Reports work that is still running when others may take the Lease, until the returned function is called. */

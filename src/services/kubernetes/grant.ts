@@ -68,7 +68,7 @@ export class LeaseGrant implements Grant {
   }
 
   /** Aborts the signal, but keeps renewing: the holder's work may need time to stop. */
-  stopWork(reason: unknown): void {
+  interrupt(reason: unknown): void {
     this.#workController.abort(asInterruption(reason));
   }
 
@@ -81,7 +81,7 @@ export class LeaseGrant implements Grant {
     this.#released ??= holdProcessUntil(remote.settings.clock, releaseClaim(remote, claim, retryUntil)).then(
       onReleased,
     );
-    if (abortsOnRelease) this.stopWork(this.#renewalController.signal.reason);
+    if (abortsOnRelease) this.interrupt(this.#renewalController.signal.reason);
     return this.#released;
   }
 
@@ -154,7 +154,7 @@ export class LeaseGrant implements Grant {
     const error = new SessionLostError(why, { cause, message });
     this.#stop(error);
     const reason = asInterruption(error);
-    this.stopWork(reason);
+    this.interrupt(reason);
     this.#options.remote.settings.report(reason);
   }
 

@@ -1,4 +1,6 @@
-import { describe, expect, it, vi } from 'vitest';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { hasSlowAsyncStorage } from '../../../src/base/core/system.js';
 import {
   Barrier,
   Election,
@@ -298,4 +300,71 @@ it('`observe` rejects if its signal aborts while there is a leader', async () =>
   controller.abort('stop');
   await clock.run(100);
   expect(ended).toHaveBeenCalledWith('stop');
+});
+
+describe('a leader', () => {
+  const later = (clock: VirtualClock, ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));
+
+  it.each<[string, (store: Store) => Promise<unknown>]>([
+    ['directly', (store) => store.close()],
+    ['in a promise chain', (store) => store.get('k').then(() => store.close())],
+    ['beside other work', (store) => Promise.all([store.get('k'), store.get('k').then(() => store.close())])],
+    ['inside a lock', (store) => new Mutex(store, 'b').run(() => store.close())],
+    ['inside a permit', (store) => new Semaphore(store, 'b', 1).run(() => store.close(), { timeoutMs: 50 })],
+  ])('can await the closing of its store %s', async (_, close) => {
+    const { clock, store, closed } = setup();
+    void new Election(store, 'a').run(async () => {
+      await later(clock, 10);
+      await close(store);
+      closed();
+    });
+    await clock.run(20);
+    expect(closed).toHaveBeenCalled();
+  });
+
+  it('that closes its store waits for another leader', async () => {
+    const { clock, store, closed } = setup();
+    void new Election(store, 'a').run(() => later(clock, 3000));
+    void new Election(store, 'b').run(() => later(clock, 10).then(async () => closed(await store.close())));
+    await clock.run(2900);
+    expect(closed).not.toHaveBeenCalled();
+    await clock.run(200);
+    expect(closed).toHaveBeenCalled();
+  });
+
+  it('can take a lock in a timer while its store closes, and the store waits for that lock', async () => {
+    const { clock, store, closed } = setup();
+    const flush = vi.fn(() => later(clock, 2000));
+    void new Election(store, 'a').run(() => {
+      clock.after(1000, () => void new Mutex(store, 'b').run(flush));
+      return later(clock, 1500);
+    });
+    await clock.run(1);
+    void store.close().then(closed);
+    await clock.run(2900);
+    expect([flush.mock.calls.length, closed.mock.calls.length]).toEqual([1, 0]);
+    await clock.run(200);
+    expect(closed).toHaveBeenCalled();
+  });
+
+  it('that waits for a lock when its store closes can finish', async () => {
+    const { clock, store } = setup();
+    const [held] = await Promise.all([new Mutex(createStore(engineOf(store)!), 'b').lock(), clock.run(1)]);
+    const finished = vi.fn();
+    void new Election(store, 'a').run(() => new Mutex(store, 'b').run(finished));
+    await clock.run(1000);
+    void store.close();
+    await clock.run(3000);
+    await Promise.all([held.release(), clock.run(1000)]);
+    expect(finished).toHaveBeenCalled();
+  });
+
+  it.runIf(hasSlowAsyncStorage())('does not turn on context tracking, which slows every promise', async () => {
+    const { clock, store } = setup();
+    const [track, work] = [vi.spyOn(AsyncLocalStorage.prototype, 'run'), vi.fn()];
+    onTestFinished(() => track.mockRestore());
+    void new Election(store, 'a').run(work);
+    await clock.run(10);
+    expect([work.mock.calls.length, track.mock.calls.length]).toEqual([1, 0]);
+  });
 });

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { storeState } from '../../../src/services/coordination/embedded/state.js';
-import { LocalLockQueue, MAX_WAITERS } from '../../../src/services/coordination/recipes/local-queue.js';
+import { LocalLockQueue } from '../../../src/services/coordination/recipes/local-queue.js';
+import { MAX_WAITERS } from '../../../src/services/coordination/recipes/wait-queue.js';
 import { PositionAllocator } from '../../../src/services/coordination/recipes/tasks/positions.js';
 import { StateLog } from '../../replication/state/state-log.js';
 import { Owners } from './owners.js';

@@ -120,8 +120,8 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'remains the leader after resigning',
     suite: 'test/services/coordination/recipes/election.test.ts',
-    file: 'services/coordination/recipes/election.ts',
-    find: 'if (resigned.aborted) void grant.release();',
+    file: 'services/coordination/recipes/term-loop.ts',
+    find: 'await grant.release();',
     replace: '',
   },
   {

@@ -218,3 +218,14 @@ it('a `LeaseMutex` reports once that fencing tokens went backwards after an etcd
   await use();
   expect(a.errors).toMatchObject([{ code: 'went-back' }]);
 });
+
+it('a `LeaseMutex` call that times out passes its attempt to the next call', async () => {
+  const world = new World();
+  const a = world.pod('a');
+  a.fateOf = () => ({ answerMs: 100 });
+  const mutex = a.mutex();
+  const first = mutex.lock({ timeoutMs: 150 }).catch((error: unknown) => error);
+  await world.settled(mutex.lock({ timeoutMs: 1000 }));
+  expect(await first).toMatchObject({ code: 'timeout' });
+  expect(a.sent.map(({ method }) => method)).toEqual(['GET', 'POST']);
+});

@@ -1,10 +1,8 @@
-import type { Clock } from '../../../base/core/clock.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
-import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
-import { isCausedByAbort } from '../../../base/core/interruption.js';
+import { isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction } from '../../../base/core/options.js';
 import type { Report } from '../../../base/core/report.js';
-import { onAbort, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
+import { sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
 import { DRAIN_MS } from '../../../base/waiting/work.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { createStoreReporter, WATCH_FAILED } from '../background.js';
@@ -15,6 +13,7 @@ import { retryWatch, signalOf, type LockOptions } from '../waits.js';
 import { runSupervised, type Grant, type LockTicket } from './grant.js';
 import { QueueLock } from './queue-lock.js';
 import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.js';
+import { TermLoop } from './term-loop.js';
 
 /** The delay between two terms of `run`, in milliseconds, so that work that always throws does not spin. */
 const BETWEEN_TERMS_MS = 1000;
@@ -28,13 +27,12 @@ const BETWEEN_TERMS_MS = 1000;
  */
 export class Election {
   readonly #queue: Queue;
-  readonly #lock: QueueLock;
+  readonly #terms: TermLoop<LockTicket>;
   readonly #report: Report;
-  readonly #reportWorkError: Report;
   /** The current campaign and term of `run`. */
   #term: Promise<void> | null = null;
-  #resignation = new AbortController();
-  #leadership: Grant | null = null;
+  /** The latest grant of `run`, which releases it only after the work has stopped. */
+  #termGrant: Grant | null = null;
 
   /**
    * @param options - `owner` is what others see of the leader, such as its address
@@ -43,9 +41,27 @@ export class Election {
    */
   constructor(store: CoordinationStore, name: string, options?: OwnerOptions) {
     this.#queue = new Queue(store, `elections/${checkName(name)}/`, checkOwnerOptions('Election', options));
-    this.#lock = new QueueLock(this.#queue, { abortsOnRelease: true });
+    const lock = new QueueLock(this.#queue, { abortsOnRelease: true });
     this.#report = createStoreReporter(store, options ?? {}, WATCH_FAILED);
-    this.#reportWorkError = createStoreReporter(store, options ?? {}, 'the work of a leader failed');
+    this.#terms = new TermLoop({
+      clock: store.clock,
+      report: createStoreReporter(store, options ?? {}, 'the work of a leader failed'),
+      betweenTermsMs: BETWEEN_TERMS_MS,
+      acquire: (limits) => lock.lock(limits) as Promise<LockTicket>,
+    });
+  }
+
+  /**
+   * Whether this candidate leads, and has not been asked to stop. It sends no request. Use it for health checks and
+   * metrics; it cannot protect a write, since the process may pause right after the check.
+   */
+  get isLeader(): boolean {
+    return this.#terms.isLeader;
+  }
+
+  /** Returns the current leader, or `null` if there is no leader. The answer may already be out of date. */
+  async leader(options?: CallOptions): Promise<Holder | null> {
+    return this.#queue.first(signalOf('leader', options, this.#queue.logging));
   }
 
   /**
@@ -66,20 +82,20 @@ export class Election {
     const { draining, closed } = closingOf(store);
     // A task may still start an election while the store drains.
     const drainBegan = draining.signal.aborted ? undefined : draining.signal;
-    while (drainBegan?.aborted !== true) {
-      const { signal: resigned } = this.#resignation;
-      const stops = [callerSignal, resigned, drainBegan];
+    const wasStopped = await this.#terms.run([callerSignal, drainBegan], async ({ stop, resigned }) => {
       try {
-        await (this.#term = withAnySignal(stops, (signal) => this.#serveTerm(work, signal, [callerSignal, resigned])));
+        await (this.#term = this.#serveTerm(work, stop, [callerSignal, resigned]));
       } catch (error) {
         callerSignal?.throwIfAborted();
         if (isTemporary(error)) this.#queue.report(error);
-        else if (!isQuorateError(error, 'closed')) throw error;
-        else if (!resigned.aborted && !drainBegan?.aborted) return;
+        else if (isQuorateError(error, 'closed')) return stop.aborted;
+        else throw error;
       }
-      await pause(store.clock, BETWEEN_TERMS_MS, callerSignal, drainBegan);
-    }
-    await pause(store.clock, Infinity, callerSignal, closed.signal);
+      return true;
+    });
+    if (wasStopped)
+      await withAnySignal([callerSignal, closed.signal], (end) => sleep(store.clock, Infinity, end)).catch(() => {});
+    callerSignal?.throwIfAborted();
   }
 
   /**
@@ -93,24 +109,16 @@ export class Election {
     releases: readonly (AbortSignal | undefined)[],
   ): Promise<void> {
     const { store } = this.#queue;
-    const ticket = (await this.#lock.lock({ signal: stop })) as LockTicket;
-    const { signal } = ticket;
-    await runSupervised(store, ticket, async () => {
-      if (stop.aborted || signal.aborted) return;
-      const unwatch = onAbort(stop, () => ticket.interrupt(stop.reason as Error));
-      try {
-        await work(ticket);
-        await sleepInBackground(store.clock, Infinity, signal);
-      } catch (error) {
-        if (!isCausedByAbort(error, signal)) this.#reportWorkError(error);
-      } finally {
-        unwatch();
-      }
+    const ticket = (this.#termGrant = await this.#terms.campaign({ signal: stop }));
+    const lead = async (): Promise<void> => {
+      if (stop.aborted || ticket.signal.aborted) return;
+      await this.#terms.lead(ticket, stop, work);
       // Jobs that the leader has started may still write with its grant as their guard.
       const { draining, drained } = closingOf(store);
       if (stop.aborted && stop.reason === draining.signal.reason)
         await withAnySignal([drained.signal, ...releases], (end) => sleepInBackground(store.clock, DRAIN_MS, end));
-    });
+    };
+    await runSupervised(store, ticket, lead, { isLeader: true });
   }
 
   /**
@@ -122,13 +130,7 @@ export class Election {
    * has never answered
    */
   async campaign(options: LockOptions = {}): Promise<Grant> {
-    const { signal: callerSignal } = options;
-    const { signal: resigned } = this.#resignation;
-    const grant = await withAnySignal([callerSignal, resigned], (signal) => this.#lock.lock({ ...options, signal }));
-    this.#leadership = grant;
-    if (resigned.aborted) void grant.release(); // resigned just as the election was won
-    resigned.throwIfAborted();
-    return grant;
+    return this.#terms.campaign(options);
   }
 
   /**
@@ -137,9 +139,8 @@ export class Election {
    * that work to stop.
    */
   async resign(): Promise<void> {
-    this.#resignation.abort(new ClosedError('the campaign'));
-    this.#resignation = new AbortController();
-    await this.#leadership?.release();
+    this.#terms.resign();
+    if (this.#terms.grant !== this.#termGrant) await this.#terms.grant?.release();
     await this.#term?.catch(() => {}); // `run` handles the error
   }
 
@@ -166,12 +167,6 @@ export class Election {
       else await untilLeaderIsGone(store, leader.key, signal);
     }
   }
-}
-
-/** Sleeps until the time is up or `end` aborts. @throws the reason of `callerSignal` */
-async function pause(clock: Clock, ms: number, callerSignal?: AbortSignal, end?: AbortSignal): Promise<void> {
-  await withAnySignal([callerSignal, end], (signal) => sleep(clock, ms, signal)).catch(() => {});
-  callerSignal?.throwIfAborted();
 }
 
 /** Like `untilGone`, but part of an endless watch, which a closing store may end early. */

@@ -44,7 +44,7 @@ export interface Grant extends Guard, AsyncDisposable {
   readonly signal: AbortSignal;
   /**
    * Throws unless the lock is still held. It checks the clock, so after a pause of the process it can detect the loss
-   * before `signal` aborts.
+   * before `signal` aborts. Inside `run` of an `Election`, it also throws once the leader was asked to stop.
    *
    * @throws SessionLostError if the lock was lost; ClosedError if the lock was released
    */
@@ -229,10 +229,11 @@ export function runSupervised<Result>(
   store: CoordinationStore,
   grant: Grant,
   action: (grant: Grant) => Result | Promise<Result>,
+  { isLeader = false } = {},
 ): Promise<Result> {
   if (!isInstance(grant, LockTicket)) return runWithGrant(store.clock, grant, action);
   return runWithGrant(store.clock, grant, () =>
-    holdersOf(store).run(grant, () => checkHandler('action', action)(grant)),
+    holdersOf(store).run(grant, () => checkHandler('action', action)(grant), isLeader),
   );
 }
 

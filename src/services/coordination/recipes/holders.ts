@@ -1,6 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError } from '../../../base/core/errors.js';
-import { createAsyncStorage } from '../../../base/core/system.js';
+import { createAsyncStorage, hasSlowAsyncStorage } from '../../../base/core/system.js';
+import { currentFrames, newFrameName, runInFrame } from '../../../base/waiting/call-frames.js';
 import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.js';
 import { CLOSE_MS } from '../../../base/waiting/work.js';
 
@@ -21,6 +22,8 @@ interface Holder {
   readonly lock: HeldLock;
   /** Resolved when the store need not wait for the function any longer. */
   readonly ended: Deferred;
+  /** Whether the function is closing the store, which therefore does not wait for it. */
+  isExempt: boolean;
   /** The open watches that the function has started. */
   readonly watches: Set<AbortController>;
 }
@@ -35,15 +38,24 @@ interface Callback {
  * while a callback runs.
  */
 const enclosingCallbacks = /* @__PURE__ */ createAsyncStorage<readonly Callback[]>();
-/** The running callbacks of all stores. */
+/** The running callbacks of all stores that use context tracking. */
 const running = /* @__PURE__ */ new Map<Callback, LockHolders>();
+/** Whether the synchronous start of a finite wait is running. */
+let isStartingFiniteWait = false;
 
 /**
  * Runs a wait that has an end of its own, such as that for a permit or at a barrier. A closing store does not end its
- * watches early, so that the enclosing function can finish its work.
+ * watch early, so that the enclosing function can finish its work.
+ *
+ * @param wait - must open its watch before its first `await`
  */
 export function runFiniteWait<Result>(wait: () => Result): Result {
-  return enclosingCallbacks?.getStore() === undefined ? wait() : enclosingCallbacks.run([], wait);
+  isStartingFiniteWait = true;
+  try {
+    return enclosingCallbacks?.getStore() === undefined ? wait() : enclosingCallbacks.run([], wait);
+  } finally {
+    isStartingFiniteWait = false;
+  }
 }
 
 /**
@@ -52,6 +64,8 @@ export function runFiniteWait<Result>(wait: () => Result): Result {
  */
 export class LockHolders {
   readonly #holders = new Set<Holder>();
+  /** The leaders that are recognized by a stack frame instead of the async context, by the frame's name. */
+  readonly #leaders = new Map<string, Holder>();
   #isDraining = false;
 
   get isIdle(): boolean {
@@ -64,24 +78,29 @@ export class LockHolders {
 
   /**
    * Whether the caller may not take a new lock. While the store closes, only code inside a running lock callback may,
-   * because the store waits only for those callbacks.
+   * because the store waits only for those callbacks. A stack does not show all code that a leader has started, so
+   * nobody is refused until such a leader has stopped.
    */
   get refusesCaller(): boolean {
-    return this.#isDraining && this.#callingHolders().length === 0;
+    return this.#isDraining && this.#leaders.size === 0 && this.#callingHolders().length === 0;
   }
 
   /**
    * Runs a lock's callback, and tracks it until it finishes.
    *
+   * @param isLeader - a term can last for days, so it must not slow the process
    * @throws ClosedError while the store is closing, unless the caller already holds another lock
    */
-  async run<Result>(lock: HeldLock, action: () => Result | Promise<Result>): Promise<Result> {
+  async run<Result>(lock: HeldLock, action: () => Result | Promise<Result>, isLeader = false): Promise<Result> {
     if (this.refusesCaller) throw new ClosedError('the store');
-    const holder = { lock, ended: deferred(), watches: new Set<AbortController>() };
+    const holder = { lock, ended: deferred(), isExempt: false, watches: new Set<AbortController>() };
     this.#holders.add(holder);
+    const frame = isLeader && hasSlowAsyncStorage() ? newFrameName() : undefined;
+    if (frame !== undefined) this.#leaders.set(frame, holder);
     try {
-      return await this.#track({ holder }, action);
+      return await (frame === undefined ? this.#track({ holder }, action) : runInFrame(frame, action));
     } finally {
+      if (frame !== undefined) this.#leaders.delete(frame);
       this.#holders.delete(holder);
       holder.ended.resolve();
     }
@@ -105,7 +124,7 @@ export class LockHolders {
 
   /** Lets `drain` end a watch on which the calling lock callbacks may be waiting, until it is unregistered. */
   registerWatch(watch: AbortController): Cancel {
-    const holders = this.#callingHolders();
+    const holders = isStartingFiniteWait ? [] : this.#callingHolders();
     for (const { watches } of holders) watches.add(watch);
     return () => holders.forEach(({ watches }) => watches.delete(watch));
   }
@@ -115,7 +134,10 @@ export class LockHolders {
    * store, each would wait for the other.
    */
   exemptCaller(): void {
-    for (const { ended } of this.#callingHolders()) ended.resolve();
+    for (const holder of this.#callingHolders()) {
+      holder.isExempt = true;
+      holder.ended.resolve();
+    }
   }
 
   /**
@@ -140,15 +162,19 @@ export class LockHolders {
   async drain(clock: Clock, deadline: number): Promise<string[]> {
     this.#isDraining = true;
     if (this.isIdle) return [];
-    const awaited = new Set(this.#holders);
-    const ended = Promise.all(Array.from(awaited, (holder) => holder.ended.promise.then(() => awaited.delete(holder))));
+    const ended = this.#untilAllEnded();
     for (const timeoutMs of [Math.max(deadline - clock.now(), 0), CLOSE_MS]) {
       const watches = [...this.#holders].flatMap((holder) => [...holder.watches]);
       for (const { lock } of this.#holders) lock.interrupt(new ClosedError('the store'));
       const cancel = clock.after(GRACE_MS, () => watches.forEach((watch) => watch.abort(new ClosedError('the store'))));
       await waitAtMost({ clock, timeoutMs }, ended).finally(cancel);
     }
-    return Array.from(awaited, ({ lock }) => lock.key);
+    return [...this.#holders].flatMap(({ lock, isExempt }) => (isExempt ? [] : lock.key));
+  }
+
+  /** Also waits for the callbacks that start meanwhile. */
+  async #untilAllEnded(): Promise<void> {
+    for (const { ended } of this.#holders) await ended.promise;
   }
 
   /** Returns the running callbacks of this store that enclose the calling code. */
@@ -157,6 +183,8 @@ export class LockHolders {
   }
 
   #callingHolders(): readonly Holder[] {
-    return this.#callers().flatMap(({ holder }) => holder ?? []);
+    const frames = this.#leaders.size === 0 ? '' : currentFrames();
+    const leaders = [...this.#leaders].flatMap(([frame, holder]) => (frames.includes(frame) ? holder : []));
+    return [...this.#callers().flatMap(({ holder }) => holder ?? []), ...leaders];
   }
 }

@@ -1,11 +1,7 @@
-import { LinkedMap } from '../../../base/collections/linked-map.js';
 import type { Cancel } from '../../../base/core/clock.js';
 import { sharedWeakMap } from '../../../base/core/copies.js';
-import { OverloadedError } from '../../../base/core/errors.js';
 import { forwardLastError, onAbort, recordLastError } from '../../../base/waiting/index.js';
-
-/** How many calls of a process may wait for one lock. */
-export const MAX_WAITERS = 100_000;
+import { WaitQueue, type Waiter as Call } from './wait-queue.js';
 
 /**
  * How many read-lock calls of one process may wait in the store's queue at once. With only one at a time, read locks
@@ -24,15 +20,13 @@ const MAX_CANCELLED = 3;
 /** How many waiters an overloaded queue examines to find a successor. */
 const MAX_SEARCHED = 16;
 
-interface Waiter {
+interface Waiter extends Call {
   /** Numbers the calls in order of arrival. */
   readonly index: number;
   readonly isShared: boolean;
   readonly signal: AbortSignal;
   readonly kind: string | undefined;
   readonly wait: (signal: AbortSignal) => Promise<unknown>;
-  resolve(result: unknown): void;
-  reject(error: unknown): void;
 }
 
 /** The local queues, by store and then by lock prefix. A queue is removed once it has no calls. */
@@ -47,17 +41,16 @@ const queuesByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, LocalLoc
 export class LocalLockQueue {
   readonly #prefix: string;
   readonly #byPrefix: Map<string, LocalLockQueue>;
-  readonly #waiters = new LinkedMap<Waiter, Waiter>();
-  readonly #unwatch = new Map<Waiter, Cancel>();
+  readonly #waiters: WaitQueue<Waiter>;
   #enteredCount = 0;
   #cancelledCount = 0;
   #admittedCount = 0;
   #admittedAreShared = false;
-  #hasError = false;
 
   private constructor(prefix: string, byPrefix: Map<string, LocalLockQueue>) {
     this.#prefix = prefix;
     this.#byPrefix = byPrefix;
+    this.#waiters = new WaitQueue(prefix, () => this.#admitWaiters());
   }
 
   /** Returns the queue for a lock, creating it if needed. The caller must enter it immediately. */
@@ -83,32 +76,14 @@ export class LocalLockQueue {
   ): Promise<Result> {
     return new Promise<Result>((resolve, reject) => {
       const waiter: Waiter = { index: this.#enteredCount++, isShared, signal, kind, wait, resolve, reject };
-      if (this.#waiters.size === 0 && this.#canAdmit(isShared)) return void this.#admit(waiter);
-      if (this.#waiters.size >= MAX_WAITERS) throw new OverloadedError(`the queue for ${this.#prefix}`, MAX_WAITERS);
-      signal.throwIfAborted();
-      const leave = (): void => {
-        this.#remove(waiter);
-        waiter.reject(signal.reason);
-        this.#admitWaiters();
-      };
-      this.#waiters.set(waiter, waiter);
-      this.#unwatch.set(waiter, onAbort(signal, leave));
+      if (this.#waiters.size === 0 && this.#canAdmit(isShared)) void this.#admit(waiter);
+      else this.#waiters.add(waiter);
     });
   }
 
-  /**
-   * Records the outcome of the first call's request on all waiters, so that their timeout errors can mention an outage.
-   */
+  /** See {@link WaitQueue.recordOutcome}. */
   recordOutcome(error?: unknown): void {
-    if (error === undefined && !this.#hasError) return;
-    this.#hasError = error !== undefined;
-    for (const { signal } of this.#waiters.values()) recordLastError(signal, error);
-  }
-
-  #remove(waiter: Waiter): void {
-    this.#waiters.delete(waiter);
-    this.#unwatch.get(waiter)?.();
-    this.#unwatch.delete(waiter);
+    this.#waiters.recordOutcome(error);
   }
 
   /**
@@ -158,8 +133,7 @@ export class LocalLockQueue {
     for (const waiter of this.#waiters.values()) {
       if (remaining-- === 0 || waiter.index >= endIndex || waiter.kind === undefined) break;
       if (waiter.kind !== kind || waiter.signal.aborted) continue;
-      this.#remove(waiter);
-      return waiter;
+      return this.#waiters.remove(waiter);
     }
     this.#cancelledCount++;
     return null;
@@ -175,7 +149,7 @@ export class LocalLockQueue {
       next !== undefined && this.#canAdmit(next.isShared);
       next = this.#waiters.first
     ) {
-      this.#remove(next);
+      this.#waiters.remove(next);
       if (next.signal.aborted) next.reject(next.signal.reason);
       else void this.#admit(next);
     }

@@ -3,7 +3,7 @@ import { asRefusal } from '../../../base/core/interruption.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.js';
 import { type LogOptions, type Report } from '../../../base/core/report.js';
-import { holdProcessUntil, withAnySignal } from '../../../base/waiting/index.js';
+import { holdProcessUntil } from '../../../base/waiting/index.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { logOptionsOf, createStoreReporter, reportUnlessOutage } from '../background.js';
@@ -15,7 +15,7 @@ import { retryCall, retryWhenLost, signalOf } from '../waits.js';
 import { deleteTicket, LOCK_FAILED, LockTicket, type Grant } from './grant.js';
 import { takeTicket, type QueueTicket } from './queue-ticket.js';
 import type { OwnerOptions } from './queue.js';
-import { sharedSession, uniqueName } from './shared-session.js';
+import { sharedSession, uniqueName, useSession } from './shared-session.js';
 
 /** Options of {@link NodeNumbers}. A number is held like a lock. */
 export interface NodeNumbersOptions extends OwnerOptions {
@@ -83,7 +83,7 @@ export class NodeNumbers {
     const callerSignal = signalOf('take', options, this.#logging);
     const taking = retryWhenLost(this.#store, callerSignal, async () => {
       const session = await sharedSession(this.#store, this.#ttlMs, callerSignal);
-      return withAnySignal([callerSignal, session.signal], (signal) => this.#acquireNumber(session, signal));
+      return useSession(session, callerSignal, (signal) => this.#acquireNumber(session, signal));
     });
     return holdProcessUntil(this.#store.clock, taking).catch((error: unknown) => {
       throw error === callerSignal?.reason ? error : asRefusal(error); // a number ends with its session

@@ -1,16 +1,7 @@
-import { LinkedMap } from '../../../base/collections/linked-map.js';
 import { sharedWeakMap } from '../../../base/core/copies.js';
-import { OverloadedError } from '../../../base/core/errors.js';
-import { forwardLastError, onAbort, recordLastError } from '../../../base/waiting/index.js';
-import { MAX_WAITERS } from './local-queue.js';
+import { forwardLastError, onAbort } from '../../../base/waiting/index.js';
 import type { QueueTicket } from './queue-ticket.js';
-
-interface Waiter {
-  readonly signal: AbortSignal | undefined;
-  readonly unwatch: (() => void) | undefined;
-  readonly resolve: (permit: QueueTicket) => void;
-  readonly reject: (error: unknown) => void;
-}
+import { WaitQueue, type Waiter } from './wait-queue.js';
 
 /** Takes permits for some of the waiters, and passes each to `grant`. */
 type TakeBatch = (waiters: PermitWaiters) => Promise<void>;
@@ -24,11 +15,16 @@ const waitersByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, PermitW
  * queuing in the store again.
  */
 export class PermitWaiters {
-  readonly #waiters = new LinkedMap<Waiter, Waiter>();
+  readonly #waiters: WaitQueue<Waiter<QueueTicket>>;
   readonly #noWaitersController = new AbortController();
   /** Aborts when no call is waiting any more. */
   readonly signal: AbortSignal = this.#noWaitersController.signal;
-  #lastError: unknown;
+
+  private constructor(kind: string, byKind: Map<string, PermitWaiters>) {
+    this.#waiters = new WaitQueue(kind, () => this.#endIfEmpty());
+    onAbort(this.signal, () => void byKind.delete(kind));
+    forwardLastError(this.signal, (error) => this.#waiters.recordOutcome(error));
+  }
 
   /**
    * Waits for a permit.
@@ -42,18 +38,15 @@ export class PermitWaiters {
     signal: AbortSignal | undefined,
     takeBatch: TakeBatch,
   ): Promise<QueueTicket> {
-    signal?.throwIfAborted();
     const byKind = waitersByStore.get(store) ?? new Map<string, PermitWaiters>();
     waitersByStore.set(store, byKind);
-    const waiters = byKind.get(kind) ?? new PermitWaiters();
-    if (waiters.size >= MAX_WAITERS) throw new OverloadedError(`the queue for ${kind}`, MAX_WAITERS);
-    const permit = waiters.#add(signal);
-    if (!byKind.has(kind)) {
+    const waiters = byKind.get(kind) ?? new PermitWaiters(kind, byKind);
+    return new Promise((resolve, reject) => {
+      waiters.#waiters.add({ signal, resolve, reject });
+      if (byKind.has(kind)) return;
       byKind.set(kind, waiters);
-      onAbort(waiters.signal, () => void byKind.delete(kind));
       void waiters.#serve(takeBatch);
-    }
-    return permit;
+    });
   }
 
   get size(): number {
@@ -62,37 +55,22 @@ export class PermitWaiters {
 
   /** Gives a permit to the oldest call, or releases it if no call is waiting. */
   grant(permit: QueueTicket): void {
-    const waiter = this.#waiters.first;
+    const [waiter] = this.#waiters.take(1);
     if (waiter === undefined) return void permit.release();
-    this.#remove(waiter).resolve(permit);
+    this.#endIfEmpty();
+    waiter.resolve(permit);
   }
 
-  #add(signal: AbortSignal | undefined): Promise<QueueTicket> {
-    return new Promise((resolve, reject) => {
-      const unwatch = signal && onAbort(signal, () => this.#remove(waiter).reject(signal.reason));
-      const waiter: Waiter = { signal, unwatch, resolve, reject };
-      this.#waiters.set(waiter, waiter);
-      recordLastError(signal, this.#lastError);
-    });
-  }
-
-  #remove(waiter: Waiter): Waiter {
-    waiter.unwatch?.();
-    this.#waiters.delete(waiter);
+  #endIfEmpty(): void {
     if (this.size === 0) this.#noWaitersController.abort();
-    return waiter;
   }
 
   async #serve(takeBatch: TakeBatch): Promise<void> {
-    forwardLastError(this.signal, (error) => {
-      if (error === this.#lastError) return;
-      this.#lastError = error;
-      for (const { signal } of this.#waiters.values()) recordLastError(signal, error);
-    });
     try {
       while (this.size > 0) await takeBatch(this);
     } catch (error) {
-      for (const waiter of [...this.#waiters.values()]) this.#remove(waiter).reject(error);
+      for (const waiter of this.#waiters.take()) waiter.reject(error);
+      this.#endIfEmpty();
     }
   }
 }

@@ -2,7 +2,7 @@ import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { asRefusal } from '../../../base/core/interruption.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { holdProcess, withAnySignal } from '../../../base/waiting/index.js';
+import { holdProcess } from '../../../base/waiting/index.js';
 import { logOptionsOf, createStoreReporter } from '../background.js';
 import { requireFencing } from '../checks.js';
 import type { Entry } from '../entry.js';
@@ -12,7 +12,7 @@ import { retryWhenLost } from '../waits.js';
 import { LOCK_FAILED } from './grant.js';
 import { LocalLockQueue } from './local-queue.js';
 import { takeTicket, type QueueTicket } from './queue-ticket.js';
-import { awaitSession, sharedSession, uniqueName } from './shared-session.js';
+import { awaitSession, sharedSession, uniqueName, useSession } from './shared-session.js';
 
 /**
  * Options of locks, elections and other primitives with a queue of waiters. `onError` or `log` receives the loss of a
@@ -157,7 +157,7 @@ export class Queue {
     const release = holdProcess(this.store.clock);
     try {
       const session = await this.#openSession(waits, callerSignal);
-      return await withAnySignal([callerSignal, session.signal], (signal) => action(signal, session));
+      return await useSession(session, callerSignal, (signal) => action(signal, session));
     } catch (error) {
       // The ticket of an interrupted attempt is deleted, or ends with its session.
       throw error === callerSignal?.reason ? error : asRefusal(error);

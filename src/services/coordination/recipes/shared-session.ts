@@ -3,7 +3,7 @@ import { sharedWeakMap } from '../../../base/core/copies.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { checkSignal, onAbort, sleepInBackground, unlessAborted } from '../../../base/waiting/index.js';
+import { checkSignal, onAbort, sleepInBackground, unlessAborted, withAnySignal } from '../../../base/waiting/index.js';
 import { outsideTrace } from '../../../io/requests/traced.js';
 import { createStoreReporter, SESSION_FAILED } from '../background.js';
 import type { Session } from '../session.js';
@@ -22,6 +22,18 @@ export interface HeldKey {
   /** Called when the key is gone, although the session lives. */
   readonly onDeleted: () => void;
 }
+
+/** A shared session ends after more than this many TTLs without a key or a call, so that an idle process sends no renewals. */
+const IDLE_TTLS = 4;
+
+/** How a shared session is used. */
+interface Usage {
+  activeCalls: number;
+  /** How many TTLs have passed since it was last needed. */
+  idleTtls: number;
+}
+
+const usageBySession = /* @__PURE__ */ sharedWeakMap<Session, Usage>('usageBySession');
 
 const heldKeysBySession = /* @__PURE__ */ sharedWeakMap<Session, Set<HeldKey>>('heldKeysBySession');
 
@@ -47,19 +59,48 @@ export function heldKeysOf(session: Session): Set<HeldKey> | undefined {
 
 /**
  * The session that all recipes with the same TTL share on a store: one renewal keeps all their locks. Opened when it is
- * first needed, and again after it was lost.
+ * first needed, and again after it was lost or has ended for lack of use. Pass it to {@link useSession} at once.
  */
 export async function sharedSession(store: CoordinationStore, ttlMs: number, signal?: AbortSignal): Promise<Session> {
   checkSignal(signal);
   const byTtl = sessions.get(store) ?? new Map<number, Promise<Session>>();
   sessions.set(store, byTtl);
-  const opening = byTtl.get(ttlMs) ?? openSharedSession(store, ttlMs, byTtl);
+  const known = byTtl.get(ttlMs);
+  const opening = known ?? openSharedSession(store, ttlMs, byTtl);
   return new Promise((resolve, reject) => {
+    // After a pause of the process, a session may have expired before its timer has fired.
+    const unlessExpired = (session: Session): void =>
+      resolve(known === undefined || isValid(session) ? session : sharedSession(store, ttlMs, signal));
     // Resolve directly from `opening`, so that calls with and without a signal take the same number of microtasks and
     // keep their order.
-    opening.then(resolve, reject);
+    opening.then(unlessExpired, reject);
     if (signal !== undefined) unlessAborted(opening, signal).catch(reject); // an abort does not affect other callers
   });
+}
+
+/** Runs a call that needs a shared session, with a signal that also aborts when the session ends. */
+export async function useSession<Result>(
+  session: Session,
+  callerSignal: AbortSignal | undefined,
+  action: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const usage = usageBySession.get(session) ?? { activeCalls: 0, idleTtls: 0 };
+  usage.activeCalls++;
+  try {
+    return await withAnySignal([callerSignal, session.signal], action);
+  } finally {
+    usage.activeCalls--;
+    usage.idleTtls = 0;
+  }
+}
+
+function isValid(session: Session): boolean {
+  try {
+    session.requireValid();
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /**
@@ -71,12 +112,8 @@ export async function awaitSession(store: CoordinationStore, ttlMs: number, sign
     isTemporary(error) && store.hasAnswered !== false && !isQuorateError((error as Error).cause, 'store-full');
   for (;;) {
     const session = await retryCall(store, signal, () => sharedSession(store, ttlMs, signal), mayRetry);
-    try {
-      session.requireValid();
-      return session;
-    } catch {
-      // The session was requested during the outage, and has already expired.
-    }
+    // A session that was requested during the outage may have expired already.
+    if (isValid(session)) return session;
   }
 }
 
@@ -96,6 +133,7 @@ function openSharedSession(
   opening.then((session) => {
     heldKeysBySession.set(session, heldKeys);
     void outsideTrace(() => detectDeletedKeys(store, session, ttlMs, heldKeys));
+    void outsideTrace(() => closeWhenIdle(store, session, ttlMs, heldKeys));
     if (session.signal.aborted) evict();
     else onAbort(session.signal, evict);
   }, evict);
@@ -121,4 +159,20 @@ async function detectDeletedKeys(
     if (entry === null) oldest.onDeleted();
     else heldKeys.add(oldest);
   }
+}
+
+async function closeWhenIdle(
+  store: CoordinationStore,
+  session: Session,
+  ttlMs: number,
+  heldKeys: ReadonlySet<HeldKey>,
+): Promise<void> {
+  const usage = { activeCalls: 0, idleTtls: 0 };
+  usageBySession.set(session, usage);
+  while (usage.idleTtls <= IDLE_TTLS) {
+    await sleepInBackground(store.clock, ttlMs, session.signal);
+    if (session.signal.aborted) return;
+    usage.idleTtls = usage.activeCalls > 0 || heldKeys.size > 0 ? 0 : usage.idleTtls + 1;
+  }
+  await session.close();
 }

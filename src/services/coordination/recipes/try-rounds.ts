@@ -4,8 +4,9 @@
  * calls resolve with `null`, so they neither fill the queue nor overload the store.
  */
 import { sharedWeakMap } from '../../../base/core/copies.js';
-import { onAbort, waitAtMost } from '../../../base/waiting/index.js';
+import { waitAtMost } from '../../../base/waiting/index.js';
 import type { CoordinationStore } from '../store.js';
+import { WaitQueue, type Waiter } from './wait-queue.js';
 
 /** How long a round may delay the next, in milliseconds, so that a hung request does not block later calls. */
 const MAX_ROUND_MS = 100;
@@ -22,15 +23,15 @@ export interface Attempt<Result> {
   readonly take: (onRefused: () => void) => Promise<Result | null>;
 }
 
-interface Call extends Attempt<unknown> {
-  readonly unwatch: (() => void) | undefined;
-  resolve(result: unknown): void;
-  reject(error: unknown): void;
-}
+type Call = Attempt<unknown> & Waiter;
 
-interface Round {
-  /** The calls that are not settled, and have not started to write a ticket. */
-  readonly calls: Set<Call>;
+class Round {
+  /** The calls that are not settled, and have not started to write a ticket. A round is short, so it needs no limit. */
+  readonly calls: WaitQueue<Call> = new WaitQueue<Call>(
+    'a round',
+    () => this.calls.size === 0 && this.reading?.abort(),
+    Infinity,
+  );
   /** Cancels the read when all calls have left. */
   reading?: AbortController;
 }
@@ -49,21 +50,14 @@ export function tryInRound<Result>(
   attempt: Attempt<Result>,
 ): Promise<Result | null> {
   return new Promise<Result | null>((resolve, reject) => {
-    const { signal } = attempt;
-    signal?.throwIfAborted();
     const byKind = roundsByStore.get(store) ?? new Map<string, Round>();
     roundsByStore.set(store, byKind);
-    const round: Round = byKind.get(kind) ?? { calls: new Set() };
-    const leave = (): void => {
-      remove(round, call).reject(signal?.reason);
-      if (round.calls.size === 0) round.reading?.abort();
-    };
-    const call: Call = { ...attempt, unwatch: signal && onAbort(signal, leave), resolve, reject };
-    round.calls.add(call);
+    const round = byKind.get(kind) ?? new Round();
+    round.calls.add({ ...attempt, resolve, reject });
     if (byKind.has(kind)) return;
     void (async () => {
       for (let next = round; next.calls.size > 0; next = byKind.get(kind)!) {
-        byKind.set(kind, { calls: new Set() });
+        byKind.set(kind, new Round());
         await waitAtMost({ clock: store.clock, timeoutMs: MAX_ROUND_MS }, runRound(next));
       }
       byKind.delete(kind);
@@ -75,15 +69,14 @@ async function runRound(round: Round): Promise<void> {
   const { calls } = round;
   round.reading = new AbortController();
   try {
-    const [first] = calls;
-    const free = await first!.countFree(round.reading.signal);
-    const answered = await Promise.all([...calls].slice(0, free).map((call) => take(remove(round, call))));
+    const free = await calls.first!.countFree(round.reading.signal);
+    const answered = await Promise.all(calls.take(free).map(take));
     // If a write failed, the lock may still be free, so the remaining calls try too. They run concurrently, so that
     // their timeouts do not add up.
-    if (answered.includes(false)) await Promise.all([...calls].map((call) => take(remove(round, call))));
-    for (const call of calls) remove(round, call).resolve(null);
+    if (answered.includes(false)) await Promise.all(calls.take().map(take));
+    for (const call of calls.take()) call.resolve(null);
   } catch (error) {
-    for (const call of calls) remove(round, call).reject(error);
+    for (const call of calls.take()) call.reject(error);
   }
 }
 
@@ -97,9 +90,4 @@ function take(call: Call): Promise<boolean> {
       () => resolve(false),
     );
   });
-}
-
-function remove(round: Round, call: Call): Call {
-  if (round.calls.delete(call)) call.unwatch?.();
-  return call;
 }

@@ -249,3 +249,38 @@ it('`run` starts no work after a `resign` that races with being elected', async 
   }
   expect(late).toEqual([]);
 });
+
+it('`leader` returns the current leader, or `null`', async () => {
+  const owners = new Owners();
+  const [a, b] = [candidate(owners, 'a'), candidate(owners, 'b')];
+  expect(await owners.settled(b.leader())).toBeNull();
+  const { token } = await owners.settled(a.campaign());
+  void b.campaign();
+  expect(await owners.settled(b.leader())).toMatchObject({ owner: 'a', token });
+});
+
+it.each<[string, (election: Election) => unknown]>([
+  ['campaign', (election) => election.campaign()],
+  ['run', (election) => election.run(() => {})],
+])('`isLeader` is true from the election by `%s` until `resign`', async (_, start) => {
+  const owners = new Owners();
+  const [a, b] = [candidate(owners, 'a'), candidate(owners, 'b')];
+  expect(a.isLeader).toBe(false);
+  [a, b].forEach(start);
+  await owners.run(20);
+  expect([a.isLeader, b.isLeader]).toEqual([true, false]);
+  void a.resign();
+  expect(a.isLeader).toBe(false);
+  await owners.run(20);
+  expect([a.isLeader, b.isLeader]).toEqual([false, true]);
+});
+
+it('`isLeader` is false after a pause that outlasts the session, before any timer has fired', async () => {
+  const owners = new Owners();
+  const paused = owners.openPausable();
+  const election = new Election(paused.store, 'scheduler', { ttlMs: 1000 });
+  await owners.settled(election.campaign());
+  paused.pause();
+  await owners.run(1100);
+  expect(election.isLeader).toBe(false);
+});
