@@ -8,11 +8,12 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
-import { retryTemporary, soon, waitAtMost } from '../../base/waiting/index.js';
+import { retryTemporary, waitAtMost } from '../../base/waiting/index.js';
 import { classifySqlError, preparedFaultOf } from './errors.js';
 import { LeasedConnection, databaseUnavailable } from './leased-connection.js';
 import { knownPoolOf } from './pools.js';
 import { hasCommitted, type DriverQuery, type Query } from './query.js';
+import { retryWhileBusy, untilOwnTurn } from './sqlite-turns.js';
 import { StatementWatch } from './statement-watch.js';
 import { Statements } from './statements.js';
 import { tlsRemedyFor } from './url-tls.js';
@@ -27,6 +28,8 @@ export interface SqlConnection {
   readonly driver?: unknown;
   /** Returns the id that the server or a pooler gave to the session. @internal */
   readonly sessionId?: () => unknown;
+  /** Set if the connection is leased already, by a pool share that may take it back. @internal */
+  readonly lease?: LeasedConnection;
   /**
    * Returns the connection to the pool.
    *
@@ -41,8 +44,8 @@ export interface DatabaseOptions {
   /** Acquires a connection from a pool. */
   readonly connect: () => SqlConnection | Promise<SqlConnection>;
   /**
-   * How many times to retry a transaction that the database rolled back because of a conflict: a deadlock, or rows that
-   * another transaction changed.
+   * How many times to retry a transaction that the database rolled back because of a conflict: a deadlock, a lock timeout
+   * (also of `NOWAIT`), or rows that another transaction changed.
    *
    * @defaultValue 10
    */
@@ -127,6 +130,10 @@ export class Database {
   beginTimeoutMs: number | undefined;
   /** Whether callers get their connections in a new turn of the event loop. Set by `withOwnTurns`. @internal */
   needsOwnTurn: boolean | undefined;
+  /** Replaces `reserve` for callers that must wait for the user's transaction. Set by `betweenUserStatements`. @internal */
+  takeTurn: (() => Promise<SqlConnection>) | undefined;
+  /** Whether SQLite's own wait for a locked file is too short, so that `connection` must wait. @internal */
+  retriesBusy = false;
   /** Records the driver's pool that this database was created from. Set by `registerPool`. @internal */
   declare readonly poolOrigin?: { readonly pool: object; readonly database: Database };
   readonly #connect: DatabaseOptions['connect'];
@@ -221,7 +228,10 @@ export class Database {
       const run = async (rawQuery: Query): Promise<Result> => {
         const query: Query = (text, values) => (isReleased ? this.#runLate(text, values) : rawQuery(text, values));
         try {
-          return await work(query, () => void (connection.isBroken = true));
+          return await work(
+            this.retriesBusy ? retryWhileBusy(this, connection.driver, query) : query,
+            () => void (connection.isBroken = true),
+          );
         } finally {
           isReleased = true;
         }
@@ -272,14 +282,14 @@ export class Database {
   }
 
   async #withConnection<Result>(work: (connection: LeasedConnection) => Promise<Result>): Promise<Result> {
-    const connection = await this.reserve();
-    const leased = new LeasedConnection(connection);
+    const connection = await (this.takeTurn?.() ?? this.reserve());
+    const leased = connection.lease ?? new LeasedConnection(connection);
     const watch = knownPoolOf(this) && new StatementWatch(this, leased);
     try {
       return await work(leased);
     } finally {
       watch?.stop();
-      await connection.release(leased.isBroken);
+      await leased.release();
     }
   }
 
@@ -287,7 +297,7 @@ export class Database {
   async reserve(): Promise<SqlConnection> {
     try {
       const connection = await this.#connect();
-      if (this.needsOwnTurn) await new Promise<void>((resolve) => soon(this.clock, resolve));
+      if (this.needsOwnTurn) await untilOwnTurn(this);
       return connection;
     } catch (error) {
       throw databaseUnavailable(error, this.dialect === 'postgres' ? tlsRemedyFor(error) : undefined);

@@ -2,8 +2,7 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
 import type { WarnOnce } from '../../base/core/report.js';
-import { after, deferred } from '../../base/waiting/index.js';
-import { Database, SHARED_OPTION_KEYS, type DatabaseOptions, type SqlConnection, type SqlDialect } from './database.js';
+import { Database, SHARED_OPTION_KEYS, type DatabaseOptions, type SqlDialect } from './database.js';
 import { detectEscaper, warnIfOldPostgres } from './old-drivers.js';
 import {
   closeConnectionOf,
@@ -17,12 +16,7 @@ import {
 import type { Connect, DriverPool } from './pools.js';
 import { Preparer, queryPg, type Unsafe } from './prepared.js';
 import { sqliteQuery, type SqliteHandle } from './sqlite-query.js';
-
-/** How long SQLite's only connection may be held before waiting callers trigger a deadlock warning. */
-const SQLITE_BLOCKED_MS = 3000;
-const SQLITE_BLOCKED_WARNING =
-  'calls wait for a transaction that has held the only connection of SQLite for seconds; ' +
-  'if that transaction awaits one of them, it waits for itself: pass its query to the call';
+import { queueTurns, type HandleSource } from './sqlite-turns.js';
 
 /** Options that all databases share. */
 export type DatabaseSettings = Omit<DatabaseOptions, 'dialect' | 'connect'>;
@@ -204,23 +198,17 @@ export type { SqliteHandle };
  */
 export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings = {}): Database {
   checkMethod(handle, 'prepare', 'a database of better-sqlite3, libsql or node:sqlite');
-  const query = sqliteQuery(handle);
-  let queueTail = Promise.resolve();
-  const connect = async (): Promise<SqlConnection> => {
-    const [previous, released] = [queueTail, deferred()];
-    queueTail = released.promise;
-    await previous;
-    const cancel = after(database.clock, SQLITE_BLOCKED_MS, () => {
-      if (queueTail !== released.promise)
-        database.warnOnce(SQLITE_BLOCKED_WARNING, 'sqlite-blocked', () => SQLITE_BLOCKED_WARNING);
-    });
-    const release = (): void => {
-      cancel();
-      released.resolve();
-    };
-    return { driver: handle, query, release };
-  };
-  const database = createDatabase('sqlite', connect, settings);
+  const connection = { driver: handle, query: sqliteQuery(handle) };
+  return sqliteDatabaseOn(() => connection, settings);
+}
+
+/** Like {@link sqliteDatabase}, for a handle that may be replaced between two callers. */
+export function sqliteDatabaseOn(source: HandleSource, settings: DatabaseSettings): Database {
+  const database: Database = createDatabase(
+    'sqlite',
+    queueTurns(source, () => database),
+    settings,
+  );
   return database;
 }
 

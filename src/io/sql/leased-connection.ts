@@ -3,11 +3,28 @@ import { asInterruption } from '../../base/core/interruption.js';
 import { deferred } from '../../base/waiting/index.js';
 import type { SqlConnection, SqlDialect } from './database.js';
 import { classifySqlError, fullReasonOf, hasCode, isPermanent, isRefusedLogin } from './errors.js';
+import { isUnconfirmedNotice, unconfirmedError } from './postgres-errors.js';
 import { rowsOf, type Query } from './query.js';
 import { effectAfter, type StatementEffect } from './transaction-state.js';
 
 /** The codes with which a read-only server refuses a write. They also count as a lost connection. */
 const READ_ONLY_CODES = ['25006', 1290, 1792, 1836];
+
+/**
+ * Matches a statement's first word, after which the tag is inserted as a comment. MySQL commits stay untagged, so that
+ * they are never killed while waiting for a replica.
+ */
+const FIRST_WORD = { postgres: /^\s*\w+/, mysql: /^\s*(?!COMMIT|ROLLBACK)\w+/ };
+
+/** A `pg` client, which emits the server's notices. */
+type NoticeSource = Partial<Record<'on' | 'off', (event: 'notice', listener: (notice: object) => void) => unknown>>;
+
+/** Marks the statements of an engine's call, so that they can be found and killed on the server. */
+interface Tagging {
+  readonly dialect: SqlDialect;
+  readonly tag: string;
+  readonly onRelease: () => void;
+}
 
 /** A statement that was sent, and has no response yet. */
 export interface PendingStatement {
@@ -15,13 +32,20 @@ export interface PendingStatement {
   readonly reject: (reason: unknown) => void;
 }
 
-/** A connection that one caller has checked out of the pool. Tracks whether the connection is broken. */
+/**
+ * A connection that one caller has checked out of the pool. A `StatementWatch` or a pool share can take it back. It
+ * knows whether the caller's statements may have had an effect by then.
+ */
 export class LeasedConnection {
   readonly #connection: SqlConnection;
+  readonly #tagging: Tagging | undefined;
+  readonly #notices: NoticeSource | undefined;
+  /** Whether a tagged statement was CREATE or ALTER, which may take arbitrarily long. */
+  hasRunDdl = false;
   /** Whether to close the connection on release instead of reusing it. */
   isBroken = false;
-  /** Whether pending statements are tracked, for a `StatementWatch`. */
-  isWatched = false;
+  /** Whether pending statements are tracked, so that `revoke` can reject them. */
+  isWatched: boolean;
   /** Whether the library opened the transaction for a user's handler. */
   isForHandler = false;
   /** Whether the transaction's work has failed, so that only the rollback remains. */
@@ -32,9 +56,16 @@ export class LeasedConnection {
   readonly #pending = new Set<PendingStatement>();
   #signal: AbortSignal | undefined;
   #isRevoked = false;
+  #isReleased = false;
+  /** Whether PostgreSQL has reported a commit that its synchronous standby did not confirm. */
+  #isUnconfirmed = false;
 
-  constructor(connection: SqlConnection) {
+  constructor(connection: SqlConnection, tagging?: Tagging) {
     this.#connection = connection;
+    this.#tagging = tagging;
+    this.isWatched = tagging !== undefined;
+    this.#notices = tagging?.dialect === 'postgres' ? (connection.driver as NoticeSource | undefined) : undefined;
+    this.#notices?.on?.('notice', this.#onNotice);
   }
 
   get driver(): unknown {
@@ -69,8 +100,33 @@ export class LeasedConnection {
     for (const { reject } of this.#pending) reject(lostConnectionError(abandonedError(), this.#effect));
   }
 
-  readonly query: Query = async (text, values = []) =>
-    rowsOf(await this.call(() => this.#connection.query(text, [...values]), text));
+  /** Returns the connection to the pool; further calls do nothing. */
+  release(): unknown {
+    if (this.#isReleased) return undefined;
+    const { isBroken } = this;
+    this.#isReleased = true;
+    this.#notices?.off?.('notice', this.#onNotice);
+    if (this.#tagging !== undefined) this.revoke(); // some drivers would never answer a pending statement
+    this.#tagging?.onRelease();
+    return this.#connection.release(isBroken);
+  }
+
+  readonly query: Query = async (text, values = []) => {
+    const result = await this.call(() => this.#connection.query(this.#tagged(text), [...values]), text);
+    if (this.#isUnconfirmed) throw unconfirmedError();
+    return rowsOf(result);
+  };
+
+  #tagged(text: string): string {
+    if (this.#tagging === undefined) return text;
+    const { dialect, tag } = this.#tagging;
+    this.hasRunDdl ||= /^(CREATE|ALTER) /.test(text);
+    return text.replace(dialect === 'mysql' ? FIRST_WORD.mysql : FIRST_WORD.postgres, `$& /* ${tag} */`);
+  }
+
+  readonly #onNotice = (notice: object): void => {
+    this.#isUnconfirmed ||= isUnconfirmedNotice(notice);
+  };
 
   /**
    * Calls the driver.
@@ -102,7 +158,7 @@ export class LeasedConnection {
 }
 
 /** The error for a statement whose connection was revoked. */
-export const abandonedError = (): Error => databaseUnavailable(new Error('a statement had no answer in time'));
+const abandonedError = (): Error => databaseUnavailable(new Error('a statement had no answer in time'));
 
 /** The error for a connection that could not be opened, or was lost. */
 export function databaseUnavailable(cause: unknown, remedy?: string): QuorateError {

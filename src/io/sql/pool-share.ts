@@ -8,6 +8,7 @@ import { sharedWeakMap } from '../../base/core/copies.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import {
   backOffMs,
+  deferred,
   sleepInBackground,
   unlessAborted,
   waitAtMost,
@@ -18,7 +19,7 @@ import {
 import { isMaintenance } from '../client/engine-calls.js';
 import type { Database, SqlConnection } from './database.js';
 import { killStatement } from './kill-statement.js';
-import { RevocableConnection } from './revocable-connection.js';
+import { LeasedConnection } from './leased-connection.js';
 import { knownPoolOf, type Connect, type KnownPool } from './pools.js';
 import { Slots } from './slots.js';
 
@@ -93,6 +94,12 @@ export async function drainStatements(database: Database): Promise<void> {
   if (share) await Promise.all(share.pendingReleases);
 }
 
+interface Slot {
+  readonly lease: LeasedConnection;
+  readonly tag: string;
+  readonly released: Promise<true>;
+}
+
 /** A quota of a pool's connections. An aborted call keeps its slot until its statement has stopped on the server. */
 class PoolShare {
   /** One promise per acquired connection, which resolves when its slot is freed. */
@@ -117,7 +124,7 @@ class PoolShare {
    *
    * @param waitSignal - aborts only the wait for a connection
    */
-  async acquire(signal: AbortSignal | undefined, waitSignal = signal): Promise<RevocableConnection> {
+  async acquire(signal: AbortSignal | undefined, waitSignal = signal): Promise<SqlConnection> {
     const tag = await this.#slots.acquire(waitSignal, isMaintenance(signal));
     const connect = (until: AbortSignal): Promise<SqlConnection> =>
       isMaintenance(signal) ? this.#connectUnlessAborted(until) : this.#connectOrOverflow(until);
@@ -129,12 +136,14 @@ class PoolShare {
       this.#slots.free(tag);
       throw error;
     });
-    const lease = new RevocableConnection(connection, this.#database.dialect, tag);
-    const slotFreed: Promise<unknown> = this.#freeSlotWhenDone(lease, tag, signal).then(() =>
+    const { promise: released, resolve } = deferred<true>();
+    const onRelease = (): void => resolve(true);
+    const lease = new LeasedConnection(connection, { dialect: this.#database.dialect, tag, onRelease });
+    const slotFreed: Promise<unknown> = this.#freeSlotWhenDone({ lease, tag, released }, signal).then(() =>
       this.pendingReleases.delete(slotFreed),
     );
     this.pendingReleases.add(slotFreed);
-    return lease;
+    return { lease, query: lease.query, release: (isBroken) => ((lease.isBroken ||= isBroken), lease.release()) };
   }
 
   /** Like `acquire`, but also tries `fallback` after a short delay, and uses whichever connection arrives first. */
@@ -179,9 +188,10 @@ class PoolShare {
   }
 
   /** Frees the slot once the connection is released or revoked. Never rejects. */
-  async #freeSlotWhenDone(lease: RevocableConnection, tag: string, signal: AbortSignal | undefined): Promise<void> {
-    if (await this.#isReleasedInTime(lease, signal)) return this.#slots.free(tag);
-    const revoking = this.#revoke(lease, tag, isMaintenance(signal) ? RENEWAL_GRACE_MS : GRACE_MS);
+  async #freeSlotWhenDone(slot: Slot, signal: AbortSignal | undefined): Promise<void> {
+    const { tag } = slot;
+    if (await this.#isReleasedInTime(slot, signal)) return this.#slots.free(tag);
+    const revoking = this.#revoke(slot, isMaintenance(signal) ? RENEWAL_GRACE_MS : GRACE_MS);
     // A call that timed out will be retried. Hold back new calls until its statement is killed, so that the retry
     // cannot run ahead of that statement or get another unresponsive connection.
     const willRetry = isQuorateError(signal?.reason, 'timeout') && !isMaintenance(signal);
@@ -198,15 +208,16 @@ class PoolShare {
     this.#slots.free();
   }
 
-  async #isReleasedInTime(lease: RevocableConnection, signal: AbortSignal | undefined): Promise<boolean> {
-    if (signal !== undefined) return unlessAborted(lease.released, signal).catch(() => false);
-    return (await waitAtMost(this.#waitLimit(MAX_HOLD_MS), lease.released)) ?? (lease.hasRunDdl && lease.released);
+  async #isReleasedInTime({ lease, released }: Slot, signal: AbortSignal | undefined): Promise<boolean> {
+    if (signal !== undefined) return unlessAborted(released, signal).catch(() => false);
+    return (await waitAtMost(this.#waitLimit(MAX_HOLD_MS), released)) ?? (lease.hasRunDdl && released);
   }
 
   /** Revokes the connection after the grace period. Resolves with whether the statement may still be running. */
-  async #revoke(lease: RevocableConnection, tag: string, graceMs: number): Promise<boolean> {
-    if (await waitAtMost(this.#waitLimit(graceMs), lease.released)) return false;
-    lease.release(true);
+  async #revoke({ lease, tag, released }: Slot, graceMs: number): Promise<boolean> {
+    if (await waitAtMost(this.#waitLimit(graceMs), released)) return false;
+    lease.revoke();
+    lease.release();
     return this.#killOnServer(tag);
   }
 

@@ -137,12 +137,3 @@ export function closeConnectionOf(query: unknown): boolean {
 export function sessionIdOf(query: unknown): unknown {
   return (Object(query) as { readonly state?: { readonly pid?: unknown } | null }).state?.pid;
 }
-
-/**
- * Makes each later transaction of a SQLite database begin in a new turn of the event loop. All code shares one SQLite
- * handle, so statements from handlers that are already running could otherwise become part of the transaction.
- */
-export function withOwnTurns(database: Database): Database {
-  if (database.dialect === 'sqlite') database.needsOwnTurn ??= true;
-  return database;
-}

@@ -14,10 +14,11 @@ import { classifySqlError, fullReasonOf, isForbidden, isPermanent, isRefusedLogi
 import { checkFormatIn, prepareOrWarn } from './format.js';
 import { listenerOf, type Listen } from './listen.js';
 import { UNQUALIFIED, currentQualifier, locate, qualifyTables, qualifierIn, type TableLocation } from './locate.js';
-import { poolOf, setsUpConnections, withOwnTurns } from './pools.js';
+import { poolOf, setsUpConnections } from './pools.js';
 import { postgresError } from './postgres-errors.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
 import { scopeToCall } from './pool-share.js';
+import { withOwnTurns } from './sqlite-turns.js';
 
 /** The server aborts a transaction that is idle for this many seconds, which releases its locks. */
 const IDLE_TIMEOUT_S = 3;

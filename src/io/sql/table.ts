@@ -4,7 +4,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/opti
 import { autocommitWrite } from './autocommit.js';
 import type { Database, SqlDialect } from './database.js';
 import { checkFormat, locateAndPrepare } from './format.js';
-import { withOwnTurns } from './pools.js';
+import { withOwnTurns } from './sqlite-turns.js';
 import { changedRows } from './query.js';
 import { statement } from './statement.js';
 

@@ -27,6 +27,20 @@ export const RENAMES: readonly Rename[] = [
   { file: 'replication/paxos/register/value.ts', movedTo: 'base/codec/plain-size.ts' },
   { file: 'traffic/balancer/endpoints/follow-endpoints.ts', movedTo: 'traffic/members/follow-source.ts' },
   { file: 'traffic/balancer/layers/grouped.ts', movedTo: 'traffic/balancer/layers/group.ts' },
+  {
+    file: 'services/app/node/sqlite.ts',
+    rebuilt: `export { betweenUserStatements } from '../../../io/sql/sqlite-turns.js';`,
+  },
+  {
+    file: 'io/sql/revocable-connection.ts',
+    movedTo: 'io/sql/leased-connection.ts',
+    rebuilt: `import { LeasedConnection } from './leased-connection.js';
+      export function RevocableConnection(connection, dialect, tag) {
+        const query = async (...statement) => [{ result: await connection.query(...statement) }];
+        const lease = new LeasedConnection({ ...connection, query }, { dialect, tag, onRelease() {} });
+        return { query: async (...statement) => (await lease.query(...statement))[0].result, release: () => lease.release() };
+      }`,
+  },
   { file: 'base/core/json-loss.ts', removed: ['warnOfJsonLoss'] },
   { file: 'replication/consensus/send-window.ts', removed: ['SendWindow', 'createWindows'] },
   {

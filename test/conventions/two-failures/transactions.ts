@@ -4,7 +4,7 @@ import { RetryLaterError } from 'quorate/jobs';
 import { VirtualClock } from 'quorate/testing';
 import { FinalError, saga, type Step } from 'quorate/transaction';
 import { toRabbitMq } from 'quorate/transaction/rabbitmq';
-import { RevocableConnection } from '../../../src/io/sql/revocable-connection.js';
+import { LeasedConnection } from '../../../src/io/sql/leased-connection.js';
 import { Scene } from '../../services/transaction/coordinator/scene.js';
 import { MockAmqp } from '../../services/transaction/rabbitmq/mock-amqp.js';
 import { nextTurn } from '../../support/next-turn.js';
@@ -69,7 +69,11 @@ export default {
         { severity: 'NOTICE', code: '00000', message: 'a trigger ran' },
       );
       const query = async () => notices.map((notice) => driver.emit('notice', notice));
-      const connection = new RevocableConnection({ driver, query } as never, 'postgres', 'tag');
+      const connection = new LeasedConnection({ driver, query } as never, {
+        dialect: 'postgres',
+        tag: 'tag',
+        onRelease() {},
+      });
       await expect(connection.query('COMMIT', [])).rejects.toMatchObject({ outcome: 'unknown' });
     },
   },

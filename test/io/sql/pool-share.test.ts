@@ -8,7 +8,7 @@ import { markAsMaintenance } from '../../../src/io/client/engine-calls.js';
 import { Database } from '../../../src/io/sql/database.js';
 import { postgresDatabase } from '../../../src/io/sql/drivers.js';
 import { killStatement } from '../../../src/io/sql/kill-statement.js';
-import { RevocableConnection } from '../../../src/io/sql/revocable-connection.js';
+import { LeasedConnection } from '../../../src/io/sql/leased-connection.js';
 import { registerPool } from '../../../src/io/sql/pools.js';
 import { withSeparateShare, scopeToCall } from '../../../src/io/sql/pool-share.js';
 
@@ -223,10 +223,16 @@ it.each([
   expect([await result, client.listenerCount('notice')]).toMatchObject([expected, 0]);
 });
 
-it('`RevocableConnection` adds its tag comment to a MySQL UPDATE, but not to a COMMIT', async () => {
-  const loan = new RevocableConnection({ query: (text) => text, release() {} }, 'mysql', 'tag');
-  expect([await loan.query('COMMIT', []), await loan.query('UPDATE a', [])]).toEqual(['COMMIT', 'UPDATE /* tag */ a']);
-  loan.release(true);
+it('`LeasedConnection` adds its tag comment to a MySQL UPDATE, but not to a COMMIT', async () => {
+  const loan = new LeasedConnection(
+    { query: (text) => [{ text }], release() {} },
+    { dialect: 'mysql', tag: 'tag', onRelease() {} },
+  );
+  expect([await loan.query('COMMIT'), await loan.query('UPDATE a')]).toEqual([
+    [{ text: 'COMMIT' }],
+    [{ text: 'UPDATE /* tag */ a' }],
+  ]);
+  loan.release();
   await expect(loan.query('COMMIT', [])).rejects.toMatchObject({ code: 'database-unavailable' });
 });
 

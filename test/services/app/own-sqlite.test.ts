@@ -1,9 +1,10 @@
 import { copyFileSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import Sqlite from 'libsql';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.js';
 import { sqliteDatabase } from '../../../src/entries/sql.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
 import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { expectJoinsUserTransactions } from './user-transactions.js';
 
@@ -79,3 +80,53 @@ it.each(['', 'Shop', 'x'.repeat(25), 'main.shop'])(
     await expect(opening).rejects.toMatchObject({ code: 'invalid-option' });
   },
 );
+
+describe('`app.database` on SQLite', () => {
+  async function openOnHandle() {
+    const [handle, clock, log] = [new Sqlite(':memory:'), new VirtualClock(), vi.fn()];
+    const settled = <Result>(promise: Promise<Result>) => Promise.all([promise, clock.run(50)]).then(([one]) => one);
+    handle.exec('CREATE TABLE sent (n integer)');
+    const app = await settled(openApp(sqliteDatabase(handle, { clock }), { log }));
+    onTestFinished(() => settled(app.close()));
+    const insert = () => app.database!.connection((query) => query('INSERT INTO sent VALUES (1)'));
+    return { handle, clock, log, insert, settled, rows: () => handle.prepare('SELECT * FROM sent').all() };
+  }
+
+  it('waits for a transaction that an ORM began on the handle', async () => {
+    const { handle, clock, insert, settled, rows } = await openOnHandle();
+    handle.exec('BEGIN');
+    const inserting = insert();
+    await clock.run(4000);
+    handle.exec('ROLLBACK');
+    await settled(inserting);
+    expect(rows()).toHaveLength(1);
+  });
+
+  it('joins a transaction that awaits it after one wait and a warning, but not the next transaction', async () => {
+    const { handle, clock, log, insert, settled, rows } = await openOnHandle();
+    handle.exec('BEGIN');
+    await Promise.all([insert().then(insert), clock.run(5100)]);
+    handle.exec('COMMIT');
+    await clock.run(10);
+    handle.exec('BEGIN');
+    void insert();
+    await clock.run(10);
+    expect([rows().length, log.mock.calls.length]).toEqual([2, 1]);
+    await settled(Promise.resolve(handle.exec('ROLLBACK')));
+  });
+
+  it('runs statements in order once another connection has unlocked the file', async () => {
+    const file = join(await temporaryDirectory(), 'app.db');
+    await using app = await openApp(`sqlite:${file}`);
+    const other = new Sqlite(file);
+    onTestFinished(() => void other.close());
+    other.exec('CREATE TABLE sent (n integer); BEGIN IMMEDIATE');
+    const rows = await app.database!.connection(async (query) => {
+      const inserts = [1, 2].map((n) => query('INSERT INTO sent VALUES (?)', [n]));
+      other.exec('COMMIT');
+      await Promise.all(inserts);
+      return query('SELECT n FROM sent ORDER BY rowid');
+    });
+    expect(rows).toEqual([{ n: 1 }, { n: 2 }]);
+  });
+});

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { Database } from '../../../src/io/sql/database.js';
-import { betweenUserStatements, sqliteDrivers } from '../../../src/services/app/node/sqlite.js';
+import { betweenUserStatements } from '../../../src/io/sql/sqlite-turns.js';
+import { sqliteDrivers } from '../../../src/services/app/node/sqlite.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
 let folder: string;

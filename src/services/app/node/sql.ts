@@ -6,6 +6,7 @@ import { prepareOrWarn, prepareTables } from '../../../io/sql/format.js';
 import { qualifierIn } from '../../../io/sql/locate.js';
 import { knownPoolOf, shareOf } from '../../../io/sql/pools.js';
 import { withSeparateShare, scopeToCall } from '../../../io/sql/pool-share.js';
+import { betweenUserStatements } from '../../../io/sql/sqlite-turns.js';
 import { warnOfSecurity } from '../../../io/sql/url-security.js';
 import { SqlRateLimiter } from '../../../traffic/resilience/fleet/sql-rate-limiter.js';
 import { limitTable } from '../../../traffic/resilience/fleet/sql-store.js';
@@ -22,7 +23,6 @@ import { allowExtraConnections, openPool } from './databases.js';
 import { parseTableNaming, prepareLayout, type TableNaming, type AppPartName } from './layout.js';
 import type { AppOptions } from './options.js';
 import { appTableNames, type DatabaseLocation, type ServerLocation } from './location.js';
-import { betweenUserStatements } from './sqlite.js';
 import { URL_ARGUMENT } from './url.js';
 
 /** The smallest allowed pool: one connection for sagas, one for lease renewals, and two for all other calls. */
@@ -60,7 +60,8 @@ export async function openOnDatabase(
   options: AppOptions,
 ): Promise<AppEngine> {
   allowExtraConnections(database);
-  const pool = borrowConnections(database.dialect === 'sqlite' ? betweenUserStatements(database) : database);
+  const { log } = options;
+  const pool = borrowConnections(database.dialect === 'sqlite' ? betweenUserStatements(database, { log }) : database);
   const parts = await openParts(pool, { schema, prefix, isUrl: false }, options);
   return { ...parts, database, close: createEngineCloser(parts) };
 }

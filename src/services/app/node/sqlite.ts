@@ -9,13 +9,11 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { requireInstalled, missingPackageError } from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { sleep } from '../../../base/waiting/index.js';
 import { borrowConnections } from '../../../io/sql/table-access.js';
-import { type Database, type SqlConnection } from '../../../io/sql/database.js';
-import { sqliteDatabase, type SqliteHandle } from '../../../io/sql/drivers.js';
-import { withOwnTurns } from '../../../io/sql/pools.js';
+import { sqliteDatabase, sqliteDatabaseOn, type DatabaseSettings, type SqliteHandle } from '../../../io/sql/drivers.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { sqliteQuery } from '../../../io/sql/sqlite-query.js';
+import type { HandleSource } from '../../../io/sql/sqlite-turns.js';
 import type { Drivers, OpenDatabase, OpenedDatabase } from './databases.js';
 
 /** Forces a read, since opening a handle touches neither the file nor its write-ahead log. */
@@ -23,14 +21,9 @@ const FIRST_READ = 'SELECT count(*) FROM sqlite_master';
 
 /**
  * The settings for a file that several processes share. SQLite blocks the event loop while it waits for a lock, so the
- * busy timeout is short, and the app retries the transaction instead.
+ * busy timeout is short, and the app retries the transaction or the statement instead.
  */
 const MULTI_PROCESS_PRAGMAS = `PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${FIRST_READ}; PRAGMA busy_timeout = 20`;
-
-/** How often a call checks whether the user's transaction has ended. */
-const POLL_MS = 5;
-/** How long a call waits for the user's transaction to end. */
-const MAX_WAIT_MS = 5000;
 
 /** Imports a driver by a computed name, so that bundlers skip it: a native addon works only from `node_modules`. */
 async function load<Module extends object>(name: string): Promise<Module> {
@@ -67,9 +60,10 @@ function sqliteDriver(name: string, className = 'default'): OpenDatabase {
       handle.exec(FIRST_READ);
       const database = sqliteDatabase(handle, pickOptions(settings, 'clock'));
       if (!creates) return { ...borrowConnections(database), close };
-      database.ownerLogging = { log: settings.log };
       await database.retryConflicts(async () => handle?.exec(MULTI_PROCESS_PRAGMAS));
-      return withReopening(database, handle, (file) => new Sqlite(file));
+      const opened = openShared(handle, (file) => new Sqlite(file), pickOptions(settings, 'clock'));
+      opened.database.ownerLogging = { log: settings.log };
+      return opened;
     } catch (error) {
       await close();
       throw source.error(`${source.name} names ${path}, which SQLite cannot read: ${reasonOf(error)}`);
@@ -80,11 +74,11 @@ function sqliteDriver(name: string, className = 'default'): OpenDatabase {
 const inodeOf = (path: string): bigint | undefined => statSync(path, { bigint: true, throwIfNoEntry: false })?.ino;
 
 /**
- * Opens the file again when its write-ahead log was deleted. Another copy of SQLite in this process does not see our
+ * Creates the database for a file that several processes share. It opens the file again when its write-ahead log was deleted. Another copy of SQLite in this process does not see our
  * locks, so when it closes, it checkpoints the log and deletes it. Commits to the deleted log would be lost when the
  * process exits.
  */
-function withReopening(database: Database, first: Handle, open: (file: string) => Handle): OpenedDatabase {
+function openShared(first: Handle, open: (file: string) => Handle, settings: DatabaseSettings): OpenedDatabase {
   const [{ file }] = first.prepare('PRAGMA database_list').all() as [{ readonly file: string }];
   const [wal, inode, handles] = [`${file}-wal`, inodeOf(file), [first]];
   const wrapConnection = (driver: Handle) => ({ driver, query: sqliteQuery(driver), walInode: inodeOf(wal) });
@@ -109,42 +103,17 @@ function withReopening(database: Database, first: Handle, open: (file: string) =
     if (text === 'COMMIT' && isStale()) throw new QuorateError('database-unavailable', `${problem}; try again`);
     return current.query(text, values);
   };
-  const connect = async (): Promise<SqlConnection> => {
-    const { release } = await database.reserve();
-    try {
-      if (isStale()) reopen();
-      return { driver: current.driver, query, release };
-    } catch (error) {
-      release(false);
-      throw error;
-    }
+  const source: HandleSource = () => {
+    if (isStale()) reopen();
+    return { driver: current.driver, query };
   };
+  const database = sqliteDatabaseOn(source, settings);
+  database.retriesBusy = true;
   const close = async (): Promise<void> => {
     isClosed = true;
     closeAll();
   };
-  return { ...borrowConnections(database.through(connect)), close };
-}
-
-/**
- * Wraps the user's database so that the app's statements never interleave with the user's statements on the same
- * handle. They wait while the user has a transaction open. They also begin in a new turn of the event loop, and await
- * nothing but SQLite, so no code of the user runs before they end.
- */
-export function betweenUserStatements(database: Database): Database {
-  return withOwnTurns(database).through(async () => {
-    for (let waitedMs = 0; waitedMs < MAX_WAIT_MS; waitedMs += POLL_MS) {
-      const connection = await database.reserve();
-      const handle = Object(connection.driver) as Readonly<Record<string, unknown>>;
-      const isClosed = (handle['isOpen'] ?? handle['open']) === false;
-      if (isClosed || (handle['inTransaction'] ?? handle['isTransaction']) !== true) return connection;
-      connection.release(false);
-      await sleep(database.clock, POLL_MS);
-    }
-    throw new Error(
-      'a transaction has been open on its handle for seconds; inside one, pass its query to calls of the app',
-    );
-  });
+  return { ...borrowConnections(database), close };
 }
 
 const SQLITE_DRIVERS: Drivers = {

@@ -8,7 +8,7 @@ import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import { locateAndPrepare } from '../../../io/sql/format.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { scopeToCall } from '../../../io/sql/pool-share.js';
-import { withOwnTurns } from '../../../io/sql/pools.js';
+import { withOwnTurns } from '../../../io/sql/sqlite-turns.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { createTableSql } from '../../../io/sql/schema.js';
 import { statement } from '../../../io/sql/statement.js';

@@ -1,0 +1,134 @@
+/**
+ * How callers share the one connection of SQLite. Each caller waits for its turn. Once the library keeps tables in the
+ * database, a turn also stays clear of the statements that other code runs directly on the handle.
+ */
+import { createWarnOnce, type LogOptions } from '../../base/core/report.js';
+import { after, deferred, sleep, soon } from '../../base/waiting/index.js';
+import type { Database, SqlConnection } from './database.js';
+import { classifySqlError } from './errors.js';
+import type { Connect } from './pools.js';
+import type { Query } from './query.js';
+
+/** How long the connection may be held before waiting callers trigger a deadlock warning. */
+const BLOCKED_MS = 3000;
+const BLOCKED_WARNING =
+  'calls wait for a transaction that has held the only connection of SQLite for seconds; ' +
+  'if that transaction awaits one of them, it waits for itself: pass its query to the call';
+
+/** How often a caller checks whether another transaction has ended. */
+const POLL_MS = 5;
+/** How long a caller waits for another transaction, on the same handle or in another process. */
+const MAX_WAIT_MS = 5000;
+const LONG_TRANSACTION = 'a transaction has been open on its handle for seconds';
+
+/** Returns the handle for the turn that begins. */
+export type HandleSource = () => Omit<SqlConnection, 'release'>;
+
+/** Gives the handle to one caller at a time, in order. */
+export function queueTurns(source: HandleSource, databaseOf: () => Database): Connect {
+  let queueTail = Promise.resolve();
+  return async () => {
+    const [previous, released, { clock, warnOnce }] = [queueTail, deferred(), databaseOf()];
+    queueTail = released.promise;
+    await previous;
+    const cancel = after(clock, BLOCKED_MS, () => {
+      if (queueTail !== released.promise) warnOnce(BLOCKED_WARNING, 'sqlite-blocked', () => BLOCKED_WARNING);
+    });
+    const release = (): void => {
+      cancel();
+      released.resolve();
+    };
+    try {
+      return { ...source(), release };
+    } catch (error) {
+      release();
+      throw error;
+    }
+  };
+}
+
+/**
+ * Makes each later turn of a SQLite database begin in a new turn of the event loop. Statements from handlers that are
+ * already running could otherwise become part of its transaction.
+ */
+export function withOwnTurns(database: Database): Database {
+  if (database.dialect === 'sqlite') database.needsOwnTurn ??= true;
+  return database;
+}
+
+/** See {@link withOwnTurns}. */
+export const untilOwnTurn = ({ clock }: Database): Promise<void> => new Promise((resolve) => soon(clock, resolve));
+
+/**
+ * Makes the turns of the user's database wait while the user has a transaction open on the handle. A transaction that
+ * lasts may be awaiting the caller, so the caller then joins it.
+ *
+ * @returns a copy for the engines, whose calls fail instead of joining
+ */
+export function betweenUserStatements(database: Database, logging: LogOptions = {}): Database {
+  const warnOnce = createWarnOnce(logging);
+  let isJoining = false;
+  const joinUntilEnd = (driver: unknown): void => {
+    isJoining = hasOpenTransaction(driver);
+    if (isJoining) after(database.clock, POLL_MS, () => joinUntilEnd(driver));
+  };
+  database.takeTurn ??= async () => {
+    const turn = await reserveOutsideTransaction(database, () => isJoining);
+    if (turn !== undefined) return turn;
+    const problem = `SQLite: ${LONG_TRANSACTION}, so the statements that waited for it become part of it`;
+    warnOnce(problem, 'sqlite-blocked', () => `${problem}; inside a transaction, use its own connection`);
+    const connection = await database.reserve();
+    if (!isJoining) joinUntilEnd(connection.driver);
+    return connection;
+  };
+  return withOwnTurns(database).through(async () => {
+    const turn = await reserveOutsideTransaction(database);
+    if (turn === undefined) throw new Error(`${LONG_TRANSACTION}; inside one, pass its query to calls of the app`);
+    return turn;
+  });
+}
+
+/** Resolves with `undefined` if a transaction stays open on the handle. */
+async function reserveOutsideTransaction(
+  database: Database,
+  mayJoin = (): boolean => false,
+): Promise<SqlConnection | undefined> {
+  for (let waitedMs = 0; waitedMs < MAX_WAIT_MS; waitedMs += POLL_MS) {
+    const connection = await database.reserve();
+    if (mayJoin() || !hasOpenTransaction(connection.driver)) return connection;
+    connection.release(false);
+    await sleep(database.clock, POLL_MS);
+  }
+  return undefined;
+}
+
+/**
+ * Repeats a statement outside a transaction while another process has locked the file. Such a statement has had no
+ * effect. Later statements wait behind it.
+ */
+export function retryWhileBusy({ clock }: Database, driver: unknown, query: Query): Query {
+  const run = async (...statement: Parameters<Query>): ReturnType<Query> => {
+    for (const deadline = clock.now() + MAX_WAIT_MS; ; await sleep(clock, POLL_MS)) {
+      const mayRetry = !hasOpenTransaction(driver) && clock.now() < deadline;
+      try {
+        return await query(...statement);
+      } catch (error) {
+        if (!mayRetry || classifySqlError(error) !== 'conflict' || !/database is locked/.test(String(error)))
+          throw error;
+      }
+    }
+  };
+  let last: Promise<unknown> | undefined;
+  return (...statement) => {
+    const result = last === undefined ? run(...statement) : last.then(() => run(...statement));
+    const end = (): void => void (last === settled && (last = undefined));
+    const settled: Promise<unknown> = (last = result.then(end, end));
+    return result;
+  };
+}
+
+function hasOpenTransaction(driver: unknown): boolean {
+  const handle = Object(driver) as Readonly<Record<string, unknown>>;
+  const isClosed = (handle['isOpen'] ?? handle['open']) === false;
+  return !isClosed && (handle['inTransaction'] ?? handle['isTransaction']) === true;
+}
