@@ -81,7 +81,7 @@ export class ConsulClient {
   constructor(options: ConsulSettings) {
     const { endpoints, callTimeoutMs, clock } = options;
     this.#options = options;
-    this.#endpoints = new Endpoints(endpoints);
+    this.#endpoints = new Endpoints(endpoints, { clock, callTimeoutMs });
     this.#calls = new EngineCalls({ engine: 'Consul', clock, timeoutMs: callTimeoutMs });
     this.#blockingCalls = new EngineCalls({ engine: 'Consul', clock, timeoutMs: callTimeoutMs + MAX_WAIT_MS });
   }
@@ -136,12 +136,13 @@ export class ConsulClient {
         throw networkError('Consul', url, error, signal);
       }
     };
-    return calls.run(request.signal, (signal) =>
-      this.#endpoints.send(isRepeatable, signal, (endpoint) => {
+    return calls.run(request.signal, (signal) => {
+      const attempt = (endpoint: string): Promise<Result> => {
         const unresponsive = isWait ? this.#endpoints.unresponsiveSignal(endpoint) : undefined;
         return withAnySignal([signal, unresponsive], (combined) => send(endpoint, combined));
-      }),
-    );
+      };
+      return this.#endpoints.send(isRepeatable, signal, attempt, isWait ? MAX_WAIT_MS : 0);
+    });
   }
 
   /** Warns once if ACLs filtered keys out of a response. Newer Consul versions send this header, but 1.7 does not. */

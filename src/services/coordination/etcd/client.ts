@@ -68,7 +68,7 @@ export class EtcdClient {
     const { endpoints, callTimeoutMs: timeoutMs, clock } = options;
     this.#options = options;
     this.#rollbackDetector = new RollbackDetector('etcd', options.report);
-    this.#endpoints = new Endpoints(endpoints);
+    this.#endpoints = new Endpoints(endpoints, options);
     this.#calls = new EngineCalls({ engine: 'etcd', clock, timeoutMs });
   }
 

@@ -1,5 +1,9 @@
+import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { explainNotHttp } from './fetch.js';
+
+/** How long a server must have owed a response before an aborted request counts against it, in milliseconds. */
+const PATIENCE_MS = 250;
 
 /**
  * Failover between an engine's servers: requests stick to one server, and move to the next when it does not respond.
@@ -8,10 +12,17 @@ export class Endpoints {
   readonly #urls: readonly string[];
   /** The controllers behind {@link Endpoints.unresponsiveSignal}, by URL. */
   readonly #controllers = new Map<string, AbortController>();
+  readonly #now: () => number;
+  readonly #patienceMs: number;
   #current = 0;
+  /** When the current server counts as silent, unless it responds to any request before then. */
+  #silentAt = Infinity;
 
-  constructor(urls: readonly string[]) {
+  /** @param timing - without it, every aborted request counts against its server */
+  constructor(urls: readonly string[], timing?: { readonly clock: Clock; readonly callTimeoutMs: number }) {
     this.#urls = urls;
+    this.#now = () => timing?.clock.now() ?? 0;
+    this.#patienceMs = Math.min(PATIENCE_MS, (timing?.callTimeoutMs ?? 0) / 2);
   }
 
   /**
@@ -19,22 +30,32 @@ export class Endpoints {
    *
    * @param isRepeatable - whether the request may be resent even if an earlier attempt took effect
    * @param signal - aborts when the call is cancelled or times out
+   * @param holdMs - how long a healthy server may hold back its response, as for a blocking query
    */
   async send<Result>(
     isRepeatable: boolean,
     signal: AbortSignal,
     attempt: (url: string) => Promise<Result>,
+    holdMs = 0,
   ): Promise<Result> {
     for (let remaining = this.#urls.length - 1; ; remaining--) {
       const index = this.#current;
+      const dueAt = this.#now() + holdMs + this.#patienceMs;
+      this.#silentAt = Math.min(this.#silentAt, dueAt);
       try {
-        return await attempt(this.#urls[index]!);
+        const result = await attempt(this.#urls[index]!);
+        if (index === this.#current) this.#silentAt = Infinity;
+        return result;
       } catch (error) {
         const isUnavailable = isQuorateError(error, 'unavailable');
-        // If the caller aborted while waiting, this server may be frozen. So switch servers in that case too.
-        if ((isUnavailable || signal.aborted) && index === this.#current)
-          this.#current = (index + 1) % this.#urls.length;
-        if (isQuorateError(signal.reason, 'timeout')) this.#markUnresponsive(this.#urls[index]!);
+        // A caller with a short timeout never sees a frozen server fail, so an abort counts once a response is overdue.
+        const isSilent =
+          signal.aborted && this.#now() >= Math.min(dueAt, index === this.#current ? this.#silentAt : dueAt);
+        if (index === this.#current) {
+          if (isUnavailable || isSilent) this.#current = (index + 1) % this.#urls.length;
+          if (isUnavailable || isSilent || !signal.aborted) this.#silentAt = Infinity;
+        }
+        if (isSilent && isQuorateError(signal.reason, 'timeout')) this.#markUnresponsive(this.#urls[index]!);
         const mayRepeat = isUnavailable && (isRepeatable || error.outcome === 'failed');
         if (!mayRepeat || remaining === 0 || signal.aborted) throw explainNotHttp(this.#urls[index]!, error);
       }
