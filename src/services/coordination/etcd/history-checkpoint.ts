@@ -25,16 +25,36 @@ export interface HistoryCheckpoint {
   readonly isSame: (answer: RangeAnswer) => boolean;
 }
 
-/** Creates a checkpoint from the newest watched entry and the entry count. */
-export function readCheckpoint({ client, keys, prefix }: WatchTarget, signal: AbortSignal): Promise<HistoryCheckpoint> {
-  const range = { ...keys.startingWith(prefix), ...NEWEST };
+/** Creates a checkpoint from the newest watched entry and the entry count, at a past revision or now. */
+export function readCheckpoint(
+  { client, keys, prefix }: WatchTarget,
+  signal: AbortSignal,
+  revision?: bigint,
+): Promise<HistoryCheckpoint> {
+  const range = { ...keys.startingWith(prefix), ...NEWEST, ...(revision !== undefined && { revision: `${revision}` }) };
   const summaryOf = ({ kvs: [newest] = [], count }: RangeAnswer): string =>
     [count, newest?.mod_revision, newest?.key, newest?.value].join();
   const decode = (first: RangeAnswer): HistoryCheckpoint => ({
-    range: { ...range, revision: first.header.revision },
+    range: { revision: first.header.revision, ...range },
     isSame: (answer) => summaryOf(answer) === summaryOf(first),
   });
   return client.read({ path: 'kv/range', body: range, signal, decode });
+}
+
+/** Returns a checkpoint at revision `to` if the watched keys are the same there as at `from`, and otherwise `null`. */
+export async function checkpointIfUnchanged(
+  target: WatchTarget,
+  [from, to]: readonly [bigint, bigint],
+  signal: AbortSignal,
+): Promise<HistoryCheckpoint | null> {
+  try {
+    const { range, isSame } = await readCheckpoint(target, signal, from);
+    const later = { range: { ...range, revision: `${to}` }, isSame };
+    return (await target.client.read({ path: 'kv/range', body: later.range, signal, decode: isSame })) ? later : null;
+  } catch (error) {
+    if (hasServerErrorTag(error, 'compacted') || hasServerErrorTag(error, 'future-revision')) return null;
+    throw error;
+  }
 }
 
 /** Creates a checkpoint from the entry that a change wrote or deleted. */

@@ -11,7 +11,13 @@ import { revisionOf, type StoreChange } from '../watches.js';
 import { refusedWatchError, type WatchAnswer } from './responses.js';
 import type { EtcdClient, EtcdStream } from './client.js';
 import type { EtcdKeyCodec } from './keys.js';
-import { verifyCheckpoint, readCheckpoint, checkpointOf, type HistoryCheckpoint } from './history-checkpoint.js';
+import {
+  checkpointIfUnchanged,
+  verifyCheckpoint,
+  readCheckpoint,
+  checkpointOf,
+  type HistoryCheckpoint,
+} from './history-checkpoint.js';
 
 /** Options of {@link followRange}. */
 export interface RangeWatch {
@@ -73,11 +79,17 @@ async function deliverChanges(
 ): Promise<void> {
   const { clock, random } = watch;
   let { revision } = initialStream.first;
+  /** The revision at which a stream was opened that then had its whole lifetime to deliver the earlier changes. */
+  let caughtUpTo = revision;
   const reopen = (): Promise<Stream> => {
     const reportFailure = throttleReports(clock, watch.report);
     const attempt = async (): Promise<Stream> => {
       // This read also ensures that the server is not partitioned from the cluster.
       checkpoint = await verifyCheckpoint(watch, checkpoint, signal);
+      // etcd scans the changes of all keys since the start revision, and blocks writes meanwhile. So a quiet watch moves
+      // on, but not to the present: comparing keys cannot reveal a key that came and went while the stream was silent.
+      const later = caughtUpTo > revision ? await checkpointIfUnchanged(watch, [revision, caughtUpTo], signal) : null;
+      if (later !== null) [checkpoint, revision] = [later, caughtUpTo];
       return openStream(watch, revision, signal);
     };
     const mayRetry = (error: unknown): boolean => isTemporary(error) && (reportFailure(error), true);
@@ -85,7 +97,10 @@ async function deliverChanges(
   };
   try {
     for (let stream = initialStream; ; stream = await reopen()) {
-      const cancel = onDeadline(clock, STREAM_LIFETIME_MS, stream.end);
+      const cancel = onDeadline(clock, STREAM_LIFETIME_MS, () => {
+        caughtUpTo = stream.first.revision;
+        stream.end();
+      });
       try {
         // A different cluster id means that etcd was replaced. A lower revision means that it lost data.
         if (stream.first.cluster !== initialStream.first.cluster || stream.first.revision < revision)
