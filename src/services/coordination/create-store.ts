@@ -22,6 +22,7 @@ import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions, co
 import { beginDrain, closingOf, drainStore, holdersOf, needsDrain } from './drain.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
+import type { OwnWrite, OwnWrites } from './own-writes.js';
 import { runFiniteWait } from './recipes/holders.js';
 import {
   checkTtl,
@@ -89,6 +90,7 @@ class EngineStore implements CoordinationStore {
 
   readonly #engine: StoreEngine;
   readonly #sessions = new Set<Session>();
+  readonly #ownWrites = new Set<OwnWrites>();
   readonly #shutdown = closingOf(this).closed;
   readonly #outage = outageOf(this);
   #closing: Promise<void> | null = null;
@@ -180,7 +182,9 @@ class EngineStore implements CoordinationStore {
         checkOptionKeys('put', options, 'ifRevision guard session signal', logOptionsOf(this)),
       );
       const { ifRevision, guard, session } = checkWriteOptions(this, options);
-      const request = this.#engine.put(key, copyValue(value), { ifRevision, guard, session: session?.id }, signal);
+      let request = this.#engine.put(key, copyValue(value), { ifRevision, guard, session: session?.id }, signal);
+      if (this.#engine.isPolled === true)
+        request = request.then((revision) => (this.#tellWatches({ key, revision }), revision));
       // Observed only during an outage, to save a promise per put. The caller sees a failure anyway.
       const written = this.#outage.reason === null ? request : this.#outage.observe(request, signal);
       return session === undefined
@@ -194,7 +198,16 @@ class EngineStore implements CoordinationStore {
   async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
     checkKey(this, key);
     const signal = this.#checkCall(checkOptionKeys('delete', options, 'ifRevision guard signal', logOptionsOf(this)));
-    return this.#outage.observe(this.#engine.delete(key, checkWriteOptions(this, options), signal), signal);
+    const existed = await this.#outage.observe(
+      this.#engine.delete(key, checkWriteOptions(this, options), signal),
+      signal,
+    );
+    this.#tellWatches({ key });
+    return existed;
+  }
+
+  #tellWatches(write: OwnWrite): void {
+    for (const writes of this.#ownWrites) writes.add(write);
   }
 
   async list(prefix: string, options: ListOptions = {}): Promise<Listing> {
@@ -240,7 +253,9 @@ class EngineStore implements CoordinationStore {
     checkValue(this, value);
     session?.requireValid();
     try {
-      return await this.#engine.enqueue(prefix, name, copyValue(value), session?.id, signal);
+      const place = await this.#engine.enqueue(prefix, name, copyValue(value), session?.id, signal);
+      this.#tellWatches({ key: prefix + name, revision: place.revision });
+      return place;
     } catch (error) {
       throw handleWriteError(error, session);
     }
@@ -269,6 +284,7 @@ class EngineStore implements CoordinationStore {
         prefix,
         signal: controller.signal,
         report,
+        ownWrites: this.#ownWrites,
       })) {
         release(); // let the process exit while suspended at the yield: the consumer may never call next() again
         yield event;

@@ -75,6 +75,11 @@ export interface StoreEngine {
   readonly caps: StoreCapabilities;
   /** The polling interval, if only polling shows a change to watches. @internal */
   readonly watchDelayMs?: number | undefined;
+  /**
+   * Whether `changed` may wait for a poll, and resolves when its signal aborts. The store then ends that wait after its
+   * own writes. @internal
+   */
+  readonly isPolled?: boolean | undefined;
   readonly clock: Clock;
   /** The shortest TTL that the engine grants, in milliseconds. @defaultValue 1000 */
   readonly minTtlMs?: number;

@@ -6,7 +6,7 @@ import type { StoreEngine } from './engine.js';
 /** What a store must know about an engine before it has connected. */
 export interface EngineOutline extends Pick<StoreEngine, 'name' | 'caps' | 'clock'> {
   readonly minTtlMs?: number | undefined;
-  /** The engine or its prototype. It is used only to check which optional methods the engine implements. */
+  /** The engine or its prototype. It shows which optional methods the engine implements, and `isPolled`. */
   readonly methods: Partial<StoreEngine>;
 }
 
@@ -60,6 +60,7 @@ export function lazyEngine(
     get watchDelayMs() {
       return engine?.watchDelayMs;
     },
+    isPolled: methods.isPolled,
     get cluster() {
       return engine?.cluster;
     },

@@ -4,6 +4,7 @@ import { sharedWeakSet } from '../../base/core/copies.js';
 import type { Report } from '../../base/core/report.js';
 import { WakeablePause } from '../../base/waiting/index.js';
 import type { StoreEngine } from './engine.js';
+import { OwnWrites } from './own-writes.js';
 import type { CoordinationStore, Listing, WatchEvent } from './store.js';
 import { backOffAfter, retryWatch } from './waits.js';
 
@@ -30,6 +31,8 @@ interface Watch {
   readonly signal: AbortSignal;
   /** Receives the errors of prolonged outages. */
   readonly report: Report;
+  /** The store tells each member of this set of its writes. */
+  readonly ownWrites: Set<OwnWrites>;
 }
 
 type Events = AsyncGenerator<WatchEvent, never, undefined>;
@@ -82,8 +85,19 @@ async function* watchByHistory({ store, engine, prefix, signal, report }: Watch)
 /**
  * Watches an engine that does not report changes, by comparing listings. Several changes of a key may arrive as one.
  */
-async function* watchByPolling({ store, engine, prefix, signal, report }: Watch): Events {
-  let lastListing = await retryWatch(store, signal, report, () => engine.list(prefix, signal));
+async function* watchByPolling(watch: Watch): Events {
+  const writes = new OwnWrites(watch.prefix);
+  if (watch.engine.isPolled === true) watch.ownWrites.add(writes);
+  try {
+    return yield* compareListings(watch, writes);
+  } finally {
+    watch.ownWrites.delete(writes);
+  }
+}
+
+async function* compareListings({ store, engine, prefix, signal, report }: Watch, writes: OwnWrites): Events {
+  const list = (): Promise<Listing> => writes.list(() => engine.list(prefix, signal));
+  let lastListing = await retryWatch(store, signal, report, list);
   let { cluster } = engine;
   yield { type: 'resync', ...lastListing };
   for (;;) {
@@ -91,9 +105,9 @@ async function* watchByPolling({ store, engine, prefix, signal, report }: Watch)
     const listing = await retryWatch(store, signal, report, async () => {
       // After a failure, list without waiting for a change. The server may have lost its data, and would then block
       // until it reaches the known revision again.
-      if (attempts++ === 0) await engine.changed!(prefix, lastListing, signal);
+      if (attempts++ === 0) await writes.untilStale(signal, (woken) => engine.changed!(prefix, lastListing, woken));
       signal.throwIfAborted();
-      return engine.list(prefix, signal);
+      return list();
     });
     // Revisions of different clusters are not comparable.
     const isReplaced = cluster !== undefined && cluster !== engine.cluster;

@@ -108,4 +108,46 @@ describe('RevisionPoller', () => {
     await clock.run(0);
     expect(events).toEqual(['b changed', 'a changed']);
   });
+
+  it.each([
+    ['all writes were notified', ['2 b', '1>2', '3 c', '5 c', '2>5'], []],
+    ['the first write was not', ['5 c', '2>5'], ['a changed']],
+    ['the last write was not', ['2 b', '1>2'], ['a changed']],
+    ['a writer sends no steps', ['2 b', '1>2', '5 c'], ['a changed']],
+    ['the server has lost its data', ['5 c', '0>5'], ['a changed']],
+  ])('after writes of other keys, when %s, a poll wakes %j', async (_, messages, woken) => {
+    for (const isLate of [false, true]) {
+      const { clock, poller, events, wait } = start(async () => 5n);
+      if (!isLate) wait('a');
+      for (const message of messages) poller.hint(message);
+      if (isLate) wait('a');
+      await clock.run(1000);
+      expect(events).toEqual(woken);
+    }
+  });
+
+  it.each([99, 100])('wakes a late waiter whose hint was followed by %i others', async (count) => {
+    const { clock, poller, events, wait } = start(async () => 2n);
+    for (const message of ['2 a', ...Array<string>(count).fill('2 b'), '1>2']) poller.hint(message);
+    wait('a');
+    await clock.run(1000);
+    expect(events).toEqual(['a changed']);
+  });
+
+  it('waits for notifications that the response of a poll has overtaken', async () => {
+    const { clock, poller, events, wait } = start(async () => 3n);
+    wait('a');
+    poller.hint('1>2');
+    await clock.run(105);
+    poller.hint('2>3');
+    await clock.run(1000);
+    expect(events).toEqual([]);
+  });
+
+  it('wakes a waiter when the revision has gone back', async () => {
+    const { clock, events, wait } = start(async () => 3n);
+    wait('a', 4n);
+    await clock.run(100);
+    expect(events).toEqual(['a changed']);
+  });
 });

@@ -1,5 +1,5 @@
-import { expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
+import { describe, expect, it } from 'vitest';
+import { deferred, onAbort } from '../../../src/base/waiting/index.js';
 import { createStore, unavailableError, type WatchEvent } from '../../../src/entries/coordination.js';
 import { WatchRecorder } from '../../../src/tools/testing/conformance/store-fixture.js';
 import { Owners } from './owners.js';
@@ -72,4 +72,43 @@ it('a polling watch lists again after each failure, since the engine may have lo
     await store.put(key, '');
     expect((await owners.settled(events.next())).value).toMatchObject({ type: 'put', entry: { key } });
   }
+});
+
+describe('a watch on an engine whose next poll never comes', () => {
+  async function start() {
+    const owners = new Owners();
+    const { subscribe: _, ...engine } = owners.client();
+    const listings = { count: 0, delay: Promise.resolve() };
+    const store = createStore({
+      ...engine,
+      isPolled: true,
+      changed: (_prefix, _listing, signal) => new Promise((resolve) => onAbort(signal, () => resolve())),
+      list: (prefix) => (listings.count++, engine.list(prefix).finally(() => listings.delay)),
+    });
+    const follower = new WatchRecorder(store.watch('a/'));
+    const seen = (): Promise<string[]> => owners.run(10).then(() => follower.events.slice(1).map(formatEvent));
+    await seen();
+    return { store, listings, seen };
+  }
+
+  it("lists once for each of the store's own writes under its prefix", async () => {
+    const { store, listings, seen } = await start();
+    await store.put('a/1', '').then(seen);
+    await store.enqueue('a/', '2', '').then(seen);
+    await store.delete('a/1').then(seen);
+    await store.delete('a/missing').then(seen);
+    await store.put('b', '');
+    expect(await seen()).toEqual(['put a/1 1', 'put a/2 2', 'delete a/1 3']);
+    expect(listings.count).toBe(5); // also the first listing, and the one with which `enqueue` finds its predecessor
+  });
+
+  it.each(['put', 'delete'] as const)('sees a %s that overtakes a listing', async (call) => {
+    const { store, listings, seen } = await start();
+    const response = deferred();
+    listings.delay = response.promise;
+    await store.put('a/1', '').then(seen);
+    await (call === 'put' ? store.put('a/1', '') : store.delete('a/1'));
+    response.resolve();
+    expect(await seen()).toEqual(['put a/1 1', `${call} a/1 2`]);
+  });
 });

@@ -87,6 +87,10 @@ export class NatsEngine implements StoreEngine {
     });
   }
 
+  get isPolled(): boolean {
+    return true;
+  }
+
   get cluster(): string | undefined {
     return this.#entries.bucketId;
   }

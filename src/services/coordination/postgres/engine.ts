@@ -40,6 +40,10 @@ export class PostgresEngine implements StoreEngine {
     return this.#settings.pool.lacksHints === true ? this.#settings.pollMs : undefined;
   }
 
+  get isPolled(): boolean {
+    return true;
+  }
+
   get cluster(): string | undefined {
     return this.#tables.cluster;
   }

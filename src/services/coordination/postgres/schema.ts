@@ -21,24 +21,35 @@ export function createSchemaSql(schema: string, lockTimeoutMs: number): string {
   IF to_regnamespace('"${schema}"') IS NULL THEN CREATE SCHEMA "${schema}"; END IF;
   ${tablesSql(schema)}
   ${identitySql(schema)}
-  ${revisionFunctions(schema)}
+  ${indexedSql(schema)}
   ${sessionFunctions(schema)}
   ${writeFunctions(schema)}
-  ${readFunctions(schema)}
 END $creation$`;
 }
 
+/** The upgrades of existing tables. Each has an SQL condition on the `pg_class` row of `store`, and its statements. */
+export const UPGRADES = {
+  may_upgrade: { isNeeded: "relreplident = 'd'", sql: identitySql },
+  // Replacing a function would reset the settings that an administrator has given it.
+  may_index: {
+    isNeeded: `NOT EXISTS (SELECT FROM pg_index WHERE indrelid = pg_class.oid) AND NOT EXISTS (
+      SELECT FROM pg_proc WHERE pronamespace = relnamespace AND (prosecdef OR proconfig IS NOT NULL)
+        AND proname IN ('next_revision', 'lock', 'look', 'list', 'previous'))`,
+    sql: indexedSql,
+  },
+};
+
 /**
- * Returns one statement with which the tables' owner adds a missing replica identity and store id. It blocks other
- * clients only briefly, and does nothing on failure, such as a busy table: a write that needs the upgrade retries it
- * and reports the problem. `FORMAT` is unchanged, so older versions keep working.
+ * Returns one statement with which the tables' owner runs one of the {@link UPGRADES}. It blocks other clients only
+ * briefly, and does nothing on failure, such as a busy table: the next process retries it, and so does a write that
+ * needs it. `FORMAT` is unchanged, so older versions keep working.
  */
-export function upgradeSchemaSql(schema: string): string {
+export function upgradeSchemaSql(schema: string, upgradeSql: (schema: string) => string): string {
   return `DO $upgrade$ BEGIN
   SET LOCAL lock_timeout = '100ms';
   SET LOCAL synchronous_commit = local; -- the table would stay locked while a standby is away
   LOCK TABLE "${schema}".store;
-  ${identitySql(schema)}
+  ${upgradeSql(schema)}
   UPDATE "${schema}".store SET format = format; -- fails if this snapshot is too old to show the upgrade of another process
 EXCEPTION WHEN OTHERS THEN NULL;
 END $upgrade$`;
@@ -58,6 +69,23 @@ function identitySql(schema: string): string {
 }
 
 /**
+ * Returns SQL that indexes the one row of `store`, and creates the functions that use it. Each write leaves a dead
+ * version of that row, which stays as long as any older snapshot is open. The index finds the newest version first.
+ * The functions have the same arguments and results with or without it, so all versions can call them.
+ */
+function indexedSql(schema: string): string {
+  return `
+  CREATE INDEX IF NOT EXISTS store_revision_idx ON "${schema}".store (revision);
+  ${revisionFunctions(schema)}
+  ${readFunctions(schema)}`;
+}
+
+/** Returns a query for the row of `store` that skips its dead versions. */
+function newestSql(schema: string): string {
+  return `SELECT store.revision FROM "${schema}".store ORDER BY store.revision DESC LIMIT 1`;
+}
+
+/**
  * Returns the SQL that creates the tables. Revisions start at the current time in microseconds, so that fencing tokens
  * keep rising even if the store is dropped and recreated.
  */
@@ -74,26 +102,29 @@ function tablesSql(schema: string): string {
 }
 
 /**
- * Creates `next_revision`, which increments the revision and notifies listeners of the changed keys, and `lock`, which
- * takes the global write lock. `lock` also deletes expired sessions and the session passed as `ended`, with their keys.
+ * Creates `next_revision`, which increments the revision and notifies listeners of the changed keys (see
+ * `RevisionPoller`), and `lock`, which takes the global write lock and must be called first. `lock` also deletes expired
+ * sessions and the session passed as `ended`, with their keys.
  */
 function revisionFunctions(schema: string): string {
   return `
-  CREATE FUNCTION "${schema}".next_revision(VARIADIC changed text[]) RETURNS bigint LANGUAGE plpgsql AS $$
+  CREATE OR REPLACE FUNCTION "${schema}".next_revision(VARIADIC changed text[]) RETURNS bigint LANGUAGE plpgsql AS $$
   DECLARE latest bigint;
   BEGIN
-    UPDATE "${schema}".store SET revision = revision + 1 RETURNING revision INTO latest;
+    UPDATE "${schema}".store SET revision = revision + 1 WHERE revision = (${newestSql(schema)})
+      RETURNING revision INTO STRICT latest;
     PERFORM pg_notify('${schema}', latest || ' ' || key) FROM unnest(changed) AS key;
+    PERFORM pg_notify('${schema}', (latest - 1) || '>' || latest);
     RETURN latest;
   END $$;
 
   -- Lets no other write begin, and ends one session and those whose time is over.
-  CREATE FUNCTION "${schema}".lock(ended text DEFAULT NULL) RETURNS void LANGUAGE plpgsql AS $$
+  CREATE OR REPLACE FUNCTION "${schema}".lock(ended text DEFAULT NULL) RETURNS void LANGUAGE plpgsql AS $$
   DECLARE
     deleted text[];
     moment timestamptz;
   BEGIN
-    PERFORM FROM "${schema}".store FOR UPDATE;
+    PERFORM FROM "${schema}".store ORDER BY revision DESC LIMIT 1 FOR UPDATE;
     moment := clock_timestamp();
     WITH gone AS (DELETE FROM "${schema}".sessions WHERE ends_at <= moment OR id = ended RETURNING id),
       of_gone AS (DELETE FROM "${schema}".entries USING gone WHERE session = gone.id RETURNING key)
@@ -171,28 +202,28 @@ function writeFunctions(schema: string): string {
 function readFunctions(schema: string): string {
   return `
   -- The revision, once the sessions are ended whose time is over.
-  CREATE FUNCTION "${schema}".look(OUT revision bigint) LANGUAGE plpgsql AS $$
+  CREATE OR REPLACE FUNCTION "${schema}".look(OUT revision bigint) LANGUAGE plpgsql AS $$
   DECLARE moment timestamptz := clock_timestamp();
   BEGIN
     IF pg_is_in_recovery() THEN
       RAISE EXCEPTION 'it is a standby, which may be behind' USING ERRCODE = 'read_only_sql_transaction';
     END IF;
     IF EXISTS (SELECT FROM "${schema}".sessions WHERE ends_at <= moment) THEN PERFORM "${schema}".lock(); END IF;
-    SELECT store.revision INTO revision FROM "${schema}".store;
+    revision := (${newestSql(schema)});
   END $$;
 
-  CREATE FUNCTION "${schema}".list(from_key text, to_key text, most bigint)
+  CREATE OR REPLACE FUNCTION "${schema}".list(from_key text, to_key text, most bigint)
   RETURNS TABLE (store_revision bigint, key text, value bytea, revision bigint) LANGUAGE plpgsql AS $$
   #variable_conflict use_column
   BEGIN
     PERFORM "${schema}".look();
     RETURN QUERY SELECT store.revision, entries.key, entries.value, entries.revision
-      FROM "${schema}".store LEFT JOIN LATERAL (
+      FROM (${newestSql(schema)}) AS store LEFT JOIN LATERAL (
         SELECT * FROM "${schema}".entries WHERE key >= from_key AND key < to_key ORDER BY key LIMIT most
       ) AS entries ON true ORDER BY entries.key;
   END $$;
 
-  CREATE FUNCTION "${schema}".previous(from_key text, to_key text, before bigint)
+  CREATE OR REPLACE FUNCTION "${schema}".previous(from_key text, to_key text, before bigint)
   RETURNS TABLE (key text, value bytea, revision bigint) LANGUAGE plpgsql AS $$
   #variable_conflict use_column
   BEGIN

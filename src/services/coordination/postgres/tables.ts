@@ -9,7 +9,7 @@ import { createAndWarnOfOtherStore } from '../other-store.js';
 import { needsSchemaSetup } from '../../../io/sql/postgres-errors.js';
 import { hasPrepareMark, markPrepared } from '../../../io/sql/prepared.js';
 import { isInGapSql, raiseToClockSql, raiseToFloorSql, type RaiseContext } from './revision-gaps.js';
-import { createSchemaSql, FORMAT, upgradeSchemaSql } from './schema.js';
+import { createSchemaSql, FORMAT, UPGRADES, upgradeSchemaSql } from './schema.js';
 import {
   firstRowIfAllowed,
   StatementRunner,
@@ -99,7 +99,7 @@ export class StoreTables {
     // `OFFSET 0` keeps the planner from merging the subqueries, so that the settings apply before the statement runs.
     // Warnings are enabled because only a warning reveals a cancelled wait for a standby. Some drivers parse all
     // `bytea` as hex. Sequential scans are off because functions cache their plans, even those made while a table was
-    // small. JIT is off because it would then compile each scan of `store`, which has no index.
+    // small. JIT is off because it would then compile each scan of a `store` that has no index yet.
     const buildSql = (
       raisesRevision: boolean,
     ): string => `${raisesRevision ? raiseSql() : ''} SELECT server.incarnation, result.* FROM (
@@ -162,7 +162,8 @@ export class StoreTables {
       if (isMissing) await send(createSchemaSql(schema, this.#statements.lockTimeoutMs));
     });
     let store = await this.#readStore(send);
-    if (store['may_upgrade'] === true) store = await send(upgradeSchemaSql(schema)).then(() => this.#readStore(send));
+    for (const [column, { sql }] of Object.entries(UPGRADES))
+      if (store[column] === true) store = await send(upgradeSchemaSql(schema, sql)).then(() => this.#readStore(send));
     const cluster = /^quorate store (\S+)$/.exec(String(store['comment']))?.[1];
     // New tables start their revision at the current time, so the revision alone does not reveal the loss.
     const isReplaced = isMissing || (cluster !== undefined && this.cluster !== undefined && cluster !== this.cluster);
@@ -188,10 +189,13 @@ export class StoreTables {
 
   async #readStore(send: Send): Promise<PostgresRow> {
     const { schema } = this.#settings;
+    const upgrades = Object.entries(UPGRADES).map(
+      ([column, { isNeeded }]) => `${isNeeded} AND pg_has_role(relowner, 'USAGE') AS ${column}`,
+    );
     const [store] = await send(`SELECT format, revision, ${this.#incarnationSql} AS incarnation,
         obj_description(pg_class.oid, 'pg_class') AS comment,
         has_table_privilege(to_regclass('"${schema}".sessions'), 'INSERT') AS may_record,
-        relreplident = 'd' AND pg_has_role(relowner, 'USAGE') AS may_upgrade
+        ${upgrades.join(', ')}
       FROM "${schema}".store JOIN pg_class ON pg_class.oid = store.tableoid`);
     if (store === undefined)
       throw new QuorateError('unavailable', `PostgreSQL: the table ${schema}.store is empty; restore its row`);

@@ -63,6 +63,10 @@ export class RedisEngine implements StoreEngine {
     this.#poller = new RevisionPoller({ clock, pollMs, readRevision: () => this.readRevision() });
   }
 
+  get isPolled(): boolean {
+    return true;
+  }
+
   async #run(signal: AbortSignal | undefined, ...args: readonly (string | Uint8Array)[]): Promise<RedisReply> {
     const checkRevision = this.#rollbacks.beginCheck();
     const reply = (await this.#calls.run(signal, (callSignal) =>

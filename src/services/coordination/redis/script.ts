@@ -3,7 +3,8 @@ export const KEYS = ['revision', 'keys', 'entries', 'sessions', 'owned'] as cons
 
 /**
  * The Lua script that implements the store. Each call runs one operation atomically, after ending the sessions that
- * have expired by the server's clock. Each reply ends with the revisions before and after the call.
+ * have expired by the server's clock. Each reply ends with the revisions before and after the call. A call that
+ * changes keys publishes each key, and then these two revisions: see `RevisionPoller`.
  *
  * A user key is a key that callers read and write; it is not a Redis key. The hash `entries` maps each user key to its
  * revision, session and value, separated by spaces. The sorted set named `keys` (`SORTED` in Lua) holds the user keys,
@@ -152,6 +153,7 @@ end
 
 for _, id in ipairs(redis.call('ZRANGEBYSCORE', SESSIONS, '-inf', now)) do end_session(id) end
 local reply = operations[ARGV[1]](unpack(ARGV, 2))
+if latest ~= at_start then redis.pcall('PUBLISH', CHANNEL, (at_start or '0') .. '>' .. latest) end
 reply[#reply + 1] = at_start or '0'
 reply[#reply + 1] = latest or '0'
 return reply

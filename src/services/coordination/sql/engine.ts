@@ -56,6 +56,7 @@ interface SessionChange {
 export class SqlStoreEngine implements StoreEngine {
   readonly name: string;
   readonly caps = DEFAULT_CAPS;
+  readonly isPolled = true;
   readonly watchDelayMs: number;
   readonly clock: Clock;
   readonly access: TableAccess<StoreTables>;
@@ -223,7 +224,6 @@ export class SqlStoreEngine implements StoreEngine {
       return result.promise;
     });
     if (isError(written)) throw written;
-    if (written !== null) this.#poller.hint(`${written} ${key}`);
     return written;
   }
 
