@@ -409,4 +409,40 @@ export const ACCEPTED: readonly Accepted[] = [
       },
     ],
   },
+  {
+    reason: 'corrected wrong result',
+    change: 'A Kafka topic that is named like a dead-letter topic is read from all its partitions.',
+    promise: { file: 'docs/guide/stream.md', sentence: 'The group handles each record at least once' },
+    provenBy: {
+      file: 'services/stream/kafka/engine.test.ts',
+      name: 'Kafka topics uses all partitions of a topic that is named like a dead-letter topic',
+    },
+    tests: [
+      {
+        file: 'services/stream/kafka/engine.test.ts',
+        name: 'Kafka topics uses only one partition of a dead-letter topic',
+        failsWith: 'expected [ 3, [] ] to deeply equal [ 1, [] ]',
+      },
+    ],
+  },
+  {
+    reason: 'corrected wrong result',
+    change: 'An append that Kafka acknowledges late is stored once.',
+    promise: {
+      file: 'docs/guide/engines/stream-kafka.md',
+      sentence:
+        'The producer is idempotent. If the cluster gives it no producer id, quorate warns and continues without idempotence.',
+    },
+    provenBy: {
+      file: 'services/stream/kafka/engine.test.ts',
+      name: 'appending to Kafka waits for a timed-out send to finish, so that it cannot land after later appends',
+    },
+    tests: [
+      {
+        file: 'services/stream/kafka/engine.test.ts',
+        name: 'appending to Kafka waits for a timed-out send to finish, so that it cannot land after later appends',
+        failsWith: 'expected [ 1, 2 ] to deeply equal [ 1, 1, 2 ]',
+      },
+    ],
+  },
 ];

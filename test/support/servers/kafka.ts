@@ -45,7 +45,8 @@ export const realKafka = brokersOf(process.env['KAFKA_BROKERS']);
 function brokersOf(list: string | undefined): Pick<KafkaMock, 'brokers' | 'client'> | undefined {
   if (!list || process.env['TEST_SERVERS'] === 'hidden') return undefined;
   const brokers = list.split(',');
-  return { brokers, client: () => new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING }) };
+  const config = { brokers, connectionTimeout: 10_000, logLevel: kafkajs.logLevel.NOTHING };
+  return { brokers, client: () => new kafkajs.Kafka(config) };
 }
 
 /** Compiles the C wrapper around the mock cluster. `start` then takes a few milliseconds. */
