@@ -427,6 +427,23 @@ export const ACCEPTED: readonly Accepted[] = [
   },
   {
     reason: 'corrected wrong result',
+    change: 'Finished dead letters are deleted on Kafka too, where they came back once the offsets had expired.',
+    promise: {
+      file: 'src/services/stream/groups/group.ts',
+      sentence: "Deletes the group's dead letters, and returns their number.",
+    },
+    provenBy: {
+      file: 'services/stream/groups.test.ts',
+      name: 'dead letters removes and trims dead letters after a drop (administers: false)',
+    },
+    tests: ['drop', 'replay'].map((how) => ({
+      file: 'services/stream/groups.test.ts',
+      name: `dead letters removes dead letters after a ${how}, and trims them if the engine can (administers: false)`,
+      failsWith: 'to match object [ { start: +0 } ]',
+    })),
+  },
+  {
+    reason: 'corrected wrong result',
     change: 'An append that Kafka acknowledges late is stored once.',
     promise: {
       file: 'docs/guide/engines/stream-kafka.md',

@@ -658,14 +658,11 @@ describe('dead letters', () => {
     ['drop', false],
     ['replay', true],
     ['replay', false],
-  ])(
-    'removes dead letters after a %s, and trims them if the engine can (administers: %s)',
-    async (how, administers) => {
-      const { world, group, dead, consume } = await withLetters();
-      const consumer = consume(undefined, {}, { caps: { ...world.engine.caps, administers } });
-      expect(await world.end(how === 'drop' ? consumer.group.dropDead() : consumer.replayDead())).toBe(3);
-      expect(await world.end(group.deadLetters())).toEqual([]);
-      expect(await world.engine.bounds(dead)).toMatchObject([{ start: administers ? 3 : 0 }]);
-    },
-  );
+  ])('removes and trims dead letters after a %s (administers: %s)', async (how, administers) => {
+    const { world, group, dead, consume } = await withLetters();
+    const consumer = consume(undefined, {}, { caps: { ...world.engine.caps, administers } });
+    expect(await world.end(how === 'drop' ? consumer.group.dropDead() : consumer.replayDead())).toBe(3);
+    expect(await world.end(group.deadLetters())).toEqual([]);
+    expect(await world.engine.bounds(dead)).toMatchObject([{ start: 3 }]);
+  });
 });

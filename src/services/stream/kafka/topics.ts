@@ -266,9 +266,10 @@ export class Topics {
    * Refreshes the partition count, or keeps the cached count if Kafka does not respond. kafkajs returns no metadata
    * while any partition lacks a leader.
    */
-  async #recheck({ name }: StreamInfo, signal: AbortSignal | undefined): Promise<number | null> {
+  async #recheck({ name, partitions: expected }: StreamInfo, signal: AbortSignal | undefined): Promise<number | null> {
     const cached = this.#metadata.get(name);
-    if (cached === undefined) return this.#fetchPartitionCount(name, signal);
+    // An old count may confirm a stream's layout, but must not reject it.
+    if (cached === undefined || cached.partitions < expected) return this.#fetchPartitionCount(name, signal);
     const lookup = this.#share(`count ${name}`, () => this.#fetchPartitionCount(name, undefined)).catch(
       (error: unknown) => {
         if (!isTemporary(error)) throw error;
