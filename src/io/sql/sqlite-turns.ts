@@ -73,33 +73,29 @@ export function betweenUserStatements(database: Database, logging: LogOptions = 
     if (isJoining) after(database.clock, POLL_MS, () => joinUntilEnd(driver));
   };
   database.takeTurn ??= async () => {
-    const turn = await reserveOutsideTransaction(database, () => isJoining);
-    if (turn !== undefined) return turn;
+    // The caller keeps its turn while it waits, so that later callers cannot overtake it.
+    const connection = await database.reserve();
+    const mustWait = (): boolean => !isJoining && hasOpenTransaction(connection.driver);
+    for (let waitedMs = 0; mustWait() && waitedMs < MAX_WAIT_MS; waitedMs += POLL_MS)
+      await sleep(database.clock, POLL_MS);
+    if (!mustWait()) return connection;
     const problem = `SQLite: ${LONG_TRANSACTION}, so the statements that waited for it become part of it`;
     warnOnce(problem, 'sqlite-blocked', () => `${problem}; inside a transaction, use its own connection`);
-    const connection = await database.reserve();
-    if (!isJoining) joinUntilEnd(connection.driver);
+    joinUntilEnd(connection.driver);
     return connection;
   };
-  return withOwnTurns(database).through(async () => {
-    const turn = await reserveOutsideTransaction(database);
-    if (turn === undefined) throw new Error(`${LONG_TRANSACTION}; inside one, pass its query to calls of the app`);
-    return turn;
-  });
+  return withOwnTurns(database).through(() => reserveOutsideTransaction(database));
 }
 
-/** Resolves with `undefined` if a transaction stays open on the handle. */
-async function reserveOutsideTransaction(
-  database: Database,
-  mayJoin = (): boolean => false,
-): Promise<SqlConnection | undefined> {
+/** @throws Error if a transaction stays open on the handle */
+async function reserveOutsideTransaction(database: Database): Promise<SqlConnection> {
   for (let waitedMs = 0; waitedMs < MAX_WAIT_MS; waitedMs += POLL_MS) {
     const connection = await database.reserve();
-    if (mayJoin() || !hasOpenTransaction(connection.driver)) return connection;
+    if (!hasOpenTransaction(connection.driver)) return connection;
     connection.release(false);
     await sleep(database.clock, POLL_MS);
   }
-  return undefined;
+  throw new Error(`${LONG_TRANSACTION}; inside one, pass its query to calls of the app`);
 }
 
 /**

@@ -88,8 +88,9 @@ describe('`app.database` on SQLite', () => {
     handle.exec('CREATE TABLE sent (n integer)');
     const app = await settled(openApp(sqliteDatabase(handle, { clock }), { log }));
     onTestFinished(() => settled(app.close()));
-    const insert = () => app.database!.connection((query) => query('INSERT INTO sent VALUES (1)'));
-    return { handle, clock, log, insert, settled, rows: () => handle.prepare('SELECT * FROM sent').all() };
+    const insertValue = (n: number) => app.database!.connection((query) => query('INSERT INTO sent VALUES (?)', [n]));
+    const insert = () => insertValue(1);
+    return { handle, clock, log, insert, insertValue, settled, rows: () => handle.prepare('SELECT * FROM sent').all() };
   }
 
   it('waits for a transaction that an ORM began on the handle', async () => {
@@ -100,6 +101,16 @@ describe('`app.database` on SQLite', () => {
     handle.exec('ROLLBACK');
     await settled(inserting);
     expect(rows()).toHaveLength(1);
+  });
+
+  it('keeps the order of the calls that wait for such a transaction', async () => {
+    const { handle, clock, insertValue, settled, rows } = await openOnHandle();
+    handle.exec('BEGIN');
+    const first = insertValue(1);
+    await clock.run(2);
+    handle.exec('COMMIT');
+    await settled(Promise.all([first, insertValue(2)]));
+    expect(rows()).toEqual([{ n: 1 }, { n: 2 }]);
   });
 
   it('joins a transaction that awaits it after one wait and a warning, but not the next transaction', async () => {

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hasSlowAsyncStorage } from '../../../src/base/core/system.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import {
   Barrier,
   Election,
@@ -347,6 +348,18 @@ describe('a leader', () => {
     expect(closed).toHaveBeenCalled();
   });
 
+  it('that waits in `untilGone` when its store closes can finish', async () => {
+    const { clock, store } = setup();
+    const [held] = await Promise.all([new Semaphore(createStore(engineOf(store)!), 'b', 1).acquire(), clock.run(1)]);
+    const finished = vi.fn();
+    void new Election(store, 'a').run(() => store.untilGone(held.key).then(finished));
+    await clock.run(1000);
+    void store.close();
+    await clock.run(3000);
+    await Promise.all([held.release(), clock.run(1000)]);
+    expect(finished).toHaveBeenCalled();
+  });
+
   it('that waits for a lock when its store closes can finish', async () => {
     const { clock, store } = setup();
     const [held] = await Promise.all([new Mutex(createStore(engineOf(store)!), 'b').lock(), clock.run(1)]);
@@ -357,6 +370,41 @@ describe('a leader', () => {
     await clock.run(3000);
     await Promise.all([held.release(), clock.run(1000)]);
     expect(finished).toHaveBeenCalled();
+  });
+
+  it('that is slow to stop does not let a loop around a lock hold up the closing', async () => {
+    const { clock, store, closed } = setup();
+    void new Election(store, 'a').run(() => later(clock, 500));
+    const loop = async (): Promise<void> => {
+      for (;;) await new Mutex(store, 'b').run(({ signal }) => sleepInBackground(clock, Infinity, signal));
+    };
+    const ended = loop().catch((error: unknown) => error);
+    await clock.run(10);
+    void store.close().then(closed);
+    await clock.run(600);
+    expect(closed).toHaveBeenCalled();
+    expect(await ended).toMatchObject({ code: 'closed' });
+  });
+
+  it('that stops does not abort a lock which another holder took while the store closes', async () => {
+    const { clock, store, closed } = setup();
+    void new Election(store, 'a').run(() => later(clock, 500));
+    void new Mutex(store, 'b').run(async () => {
+      await later(clock, 100);
+      await new Mutex(store, 'c').run(({ signal }) => later(clock, 1000).then(() => closed(signal.aborted)));
+    });
+    await clock.run(10);
+    void store.close();
+    await clock.run(1200);
+    expect(closed).toHaveBeenCalledWith(false);
+  });
+
+  it('that closes its store is not reported as still running, and leaves the stack trace limit alone', async () => {
+    const [clock, onError, limit] = [new VirtualClock(), vi.fn(), Error.stackTraceLimit];
+    const store = memoryStore({ clock, onError });
+    await Promise.all([new Election(store, 'a').run(() => store.close()), clock.run(20)]);
+    expect([onError.mock.calls, Error.stackTraceLimit]).toEqual([[], limit]);
+    expect(limit).not.toBe(Infinity);
   });
 
   it.runIf(hasSlowAsyncStorage())('does not turn on context tracking, which slows every promise', async () => {

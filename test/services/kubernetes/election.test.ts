@@ -236,3 +236,13 @@ it('`run` reports an unrelated error that the work function throws while stoppin
   await world.settled(Promise.all([election.close(), ended]));
   expect(a.errors).toEqual([error]);
 });
+
+it('`isLeader` is true from the election until `resign`', async () => {
+  const world = new World();
+  const { election } = startCandidate(world.pod('a'), 1000);
+  expect(election.isLeader).toBe(false);
+  await world.run(1000);
+  expect(election.isLeader).toBe(true);
+  void election.resign();
+  expect(election.isLeader).toBe(false);
+});

@@ -74,9 +74,9 @@ function sqliteDriver(name: string, className = 'default'): OpenDatabase {
 const inodeOf = (path: string): bigint | undefined => statSync(path, { bigint: true, throwIfNoEntry: false })?.ino;
 
 /**
- * Creates the database for a file that several processes share. It opens the file again when its write-ahead log was deleted. Another copy of SQLite in this process does not see our
- * locks, so when it closes, it checkpoints the log and deletes it. Commits to the deleted log would be lost when the
- * process exits.
+ * Creates the database for a file that several processes share. It opens the file again when its write-ahead log was
+ * deleted. Another copy of SQLite in this process does not see our locks, so when it closes, it checkpoints the log and
+ * deletes it. Commits to the deleted log would be lost when the process exits.
  */
 function openShared(first: Handle, open: (file: string) => Handle, settings: DatabaseSettings): OpenedDatabase {
   const [{ file }] = first.prepare('PRAGMA database_list').all() as [{ readonly file: string }];

@@ -24,6 +24,8 @@ interface Holder {
   readonly ended: Deferred;
   /** Whether the function is closing the store, which therefore does not wait for it. */
   isExempt: boolean;
+  /** Whether the function was admitted to a closing store only because a leader may have started it. */
+  readonly isTolerated: boolean;
   /** The open watches that the function has started. */
   readonly watches: Set<AbortController>;
 }
@@ -93,17 +95,25 @@ export class LockHolders {
    */
   async run<Result>(lock: HeldLock, action: () => Result | Promise<Result>, isLeader = false): Promise<Result> {
     if (this.refusesCaller) throw new ClosedError('the store');
-    const holder = { lock, ended: deferred(), isExempt: false, watches: new Set<AbortController>() };
+    const isTolerated = this.#isDraining && this.#callingHolders().length === 0;
+    const holder = { lock, ended: deferred(), isExempt: false, isTolerated, watches: new Set<AbortController>() };
     this.#holders.add(holder);
     const frame = isLeader && hasSlowAsyncStorage() ? newFrameName() : undefined;
     if (frame !== undefined) this.#leaders.set(frame, holder);
     try {
       return await (frame === undefined ? this.#track({ holder }, action) : runInFrame(frame, action));
     } finally {
-      if (frame !== undefined) this.#leaders.delete(frame);
+      if (frame !== undefined) this.#removeLeader(frame);
       this.#holders.delete(holder);
       holder.ended.resolve();
     }
+  }
+
+  /** Once the last leader has stopped, no leader needs the tolerated functions, so they are asked to stop too. */
+  #removeLeader(frame: string): void {
+    this.#leaders.delete(frame);
+    if (this.#leaders.size > 0) return;
+    for (const { lock, isTolerated } of this.#holders) if (isTolerated) lock.interrupt(new ClosedError('the store'));
   }
 
   /** Runs the handler of a task or a schedule; see {@link unblockHandler}. */

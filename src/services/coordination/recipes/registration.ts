@@ -19,7 +19,7 @@ import { checkValue } from '../checks.js';
 import { closingOf } from '../drain.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
-import { backgroundRetryOptions, retryCall, retryWhenLost } from '../waits.js';
+import { backgroundRetryOptions, retryWatch, retryWhenLost } from '../waits.js';
 import { checkOwnInstance, copyInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 
 /** How long a watch that compares listings needs to read a change, after it has learned that there is one. */
@@ -71,7 +71,9 @@ export class Registration implements AsyncDisposable {
     const unlink = linkAbort(registration.#shutdown, [signal]);
     try {
       const { signal: shutdown } = registration.#shutdown;
-      const write = (): Promise<void> => retryCall(store, shutdown, () => registration.#write());
+      // A store that has never answered may have a wrong address, which no session or watch would report.
+      const report: Report = (error) => void (store.hasAnswered === false && options.onError(error));
+      const write = (): Promise<void> => retryWatch(store, shutdown, report, () => registration.#write());
       await holdProcessUntil(store.clock, retryWhenLost(store, shutdown, write));
       void registration.#syncLoop();
       void registration.#checkLoop();

@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { LeastOutstanding } from '../../../../src/entries/balancer.js';
 import { followEndpoints } from '../../../../src/entries/balancer/layers.js';
-import { memoryStore, Registry } from '../../../../src/entries/coordination.js';
+import { memoryStore, Registry, unavailableError } from '../../../../src/entries/coordination.js';
 import type { Endpoint } from '../../../../src/entries/health.js';
 import { createStore } from '../../../../src/services/coordination/create-store.js';
 import { catchWarnings } from '../../../support/warnings.js';
@@ -345,3 +345,23 @@ it.each([
   await owners.run(6000);
   expect((await endedAt) - startedAt).toBe(ms);
 });
+
+it.each([
+  [false, true],
+  [true, false],
+])(
+  '`register` waits for an unavailable store; if `hasAnswered` is %s, reporting is %s',
+  async (hasAnswered, reports) => {
+    const [owners, onError] = [new Owners(), vi.fn()];
+    const openSession = vi.fn((ttlMs: number) => owners.client().openSession(ttlMs));
+    openSession.mockRejectedValue(unavailableError('memory', 'the connection was refused'));
+    const registering = new Registry(owners.open({ hasAnswered, openSession }), { onError }).register('api', {
+      address: 'a:1',
+    });
+    await owners.run(30_000, 500);
+    expect(onError.mock.calls.length > 0).toBe(reports);
+    openSession.mockReset();
+    await owners.run(10_000, 500);
+    expect((await registering).isRegistered).toBe(true);
+  },
+);

@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Semaphore } from '../../../../src/entries/coordination.js';
+import { QuorateError } from '../../../../src/entries/core.js';
 import { Owners } from '../owners.js';
 
 describe('a semaphore', () => {
@@ -68,4 +69,16 @@ it('a semaphore grants no permit to a waiter whose key was deleted', async () =>
   const { entries } = await store.list('semaphores/a/permits/');
   await store.delete(entries.find(({ key }) => key !== first.key)!.key);
   expect(await owners.settled(waiting)).toMatchObject({ code: 'timeout' });
+});
+
+it('serves a new call after the store has refused the calls before it', async () => {
+  const owners = new Owners();
+  const openSession = vi.fn((ttlMs: number) => owners.client().openSession(ttlMs));
+  openSession.mockRejectedValueOnce(new QuorateError('forbidden', 'the password is wrong'));
+  const semaphore = new Semaphore(owners.open({ openSession }), 'a', 1);
+  await expect(semaphore.acquire()).rejects.toThrow('the password is wrong');
+  const acquired = vi.fn();
+  void semaphore.acquire().then(acquired);
+  await owners.run(100);
+  expect(acquired).toHaveBeenCalled();
 });

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { sleep } from '../../../../src/base/waiting/index.js';
 import { Mutex, Semaphore, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { awaitSession } from '../../../../src/services/coordination/recipes/shared-session.js';
+import { awaitSession, useSession } from '../../../../src/services/coordination/recipes/shared-session.js';
 import { Owners } from '../owners.js';
 
 it.each([
@@ -56,4 +56,14 @@ it('a session stays open while it holds a lock, waits for one, or is used now an
   held.requireHeld();
   await owners.settled(Promise.all([held.release(), waiting]));
   expect(openSession).toHaveBeenCalledTimes(3);
+});
+
+it('a session stays open during a call that holds no key yet', async () => {
+  const owners = new Owners();
+  const session = await owners.settled(awaitSession(owners.open(), 1000));
+  await Promise.all([
+    useSession(session, undefined, (signal) => sleep(owners.clock, 8000, signal)),
+    owners.run(8100, 100),
+  ]);
+  expect(session.signal.aborted).toBe(false);
 });
