@@ -11,6 +11,7 @@ export type { AddedJob, ListJobsOptions, Queue, SendOptions } from '../services/
 export type { QueueOptions, Retention } from '../services/jobs/rules.js';
 export type { QueueHealth, WaitReason } from '../services/jobs/health.js';
 export type { JobDraft, JobOptions, WithIsoTime } from '../services/jobs/draft.js';
+export type { ChangeJobsOptions, CompleteJobOptions } from '../services/jobs/in-transaction.js';
 export type { Job, WorkerJob } from '../services/jobs/run.js';
 export type { Worker } from '../services/jobs/worker.js';
 export type { FailedJob, WorkerDurations, WorkerOptions, WorkerStatus } from '../services/jobs/worker-options.js';

@@ -29,7 +29,7 @@ interface Watcher {
 /** The name of the channel on which engines with the same table prefix wake each other. */
 export const channelOf = (prefix: string): string => prefix.toLowerCase().slice(-63);
 
-/** How often watchers are woken while the channel is not known to work. */
+/** The shortest interval at which watchers are woken while the channel is not known to work. */
 const POLL_MS = 250;
 /** The interval between probes of the channel. */
 const PROBE_INTERVAL_MS = 5000;
@@ -42,6 +42,7 @@ const BATCH_DELAY_MS = 20;
  */
 export class WakeNotifier {
   readonly #clock: Clock;
+  readonly #pollMs: number;
   readonly #channel: NotifyChannel | undefined;
   readonly #watchers = new Set<Watcher>();
   readonly #unsent = new Set<string>();
@@ -52,8 +53,11 @@ export class WakeNotifier {
   readonly #closed = new AbortController();
   #isChannelWorking = false;
 
-  /** @param prefix - the table name prefix */
-  constructor({ database, listen }: Connections, prefix: string) {
+  /**
+   * @param prefix - the table name prefix
+   * @param pollMs - the user's polling interval
+   */
+  constructor({ database, listen }: Connections, prefix: string, pollMs = POLL_MS) {
     const name = channelOf(prefix);
     const send = (messages: readonly string[]): Promise<unknown> =>
       withTimeout(
@@ -67,6 +71,7 @@ export class WakeNotifier {
           ),
       );
     this.#clock = database.clock;
+    this.#pollMs = Math.max(POLL_MS, pollMs);
     this.#channel = database.dialect === 'postgres' ? { name, listen, send } : undefined;
   }
 
@@ -143,7 +148,7 @@ export class WakeNotifier {
   async #poll(signal: AbortSignal): Promise<void> {
     this.#isChannelWorking = false;
     while (!signal.aborted) {
-      await sleepInBackground(this.#clock, POLL_MS, signal);
+      await sleepInBackground(this.#clock, this.#pollMs, signal);
       if (this.#isChannelWorking) continue;
       for (const { message, wake } of [...this.#watchers]) if (message !== null) callListeners(wake);
     }

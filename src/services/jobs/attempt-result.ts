@@ -21,15 +21,19 @@ export const CANCELLED: AttemptResult = { nextState: { type: 'dead', outcome: CA
 /** The job was cancelled before its handler started, so the attempt does not count. */
 export const CANCELLED_UNSTARTED: AttemptResult = { nextState: { ...CANCELLED.nextState, isUncounted: true } };
 
+/** Serializes a job's result. @throws QuorateError with code `not-encodable` or `too-large` */
+export function outcomeOfResult(result: unknown, queue: string, owner: LogOptions): string {
+  const target = { label: `a job of the queue ${queue}`, owner, isTyped: true };
+  return result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES, target);
+}
+
 /**
  * Builds the result of a successful attempt. If the return value cannot be stored, the job is still marked as done, so
  * that it does not run again.
  */
 export function successResult(result: unknown, queue: string, owner: LogOptions): AttemptResult {
-  const target = { label: `a job of the queue ${queue}`, owner, isTyped: true };
   try {
-    const outcome = result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES, target);
-    return { nextState: { type: 'done', outcome } };
+    return { nextState: { type: 'done', outcome: outcomeOfResult(result, queue, owner) } };
   } catch (thrown) {
     return { nextState: { type: 'done', outcome: serializeFailure(thrown) }, error: { thrown } };
   }

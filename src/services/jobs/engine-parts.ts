@@ -1,14 +1,58 @@
 /** Types and helpers shared by the built-in engines. */
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
-import type { CancelMode, JobEngine, JobPage, StoredJob, UpsertedJob } from './engine.js';
+import type { CancelMode, JobEngine, JobPage, Settlement, StoredJob, UpsertedJob } from './engine.js';
 
 type Methods = Required<Omit<InternalEngine, 'name' | 'caps'>>;
+
+/** A job that a worker has claimed. */
+export type HeldJob = Pick<Settlement, 'id' | 'claim'>;
+
+/** The state of the transaction that completed a job. `gone` means that the job was removed or claimed again. */
+export type CompletionState = 'open' | 'committed' | 'rolled-back' | 'gone';
 
 /** An engine with the methods that only built-in engines have. */
 export interface InternalEngine extends JobEngine {
   /** Adds jobs in the user's transaction, as `add` does, and applies their `ifWaiting` after the commit. */
   upsertIn?(query: DriverQuery, jobs: readonly UpsertedJob[], options?: CallOptions): Promise<readonly boolean[]>;
+  /**
+   * Like `cancel`, in the user's transaction.
+   *
+   * @throws QuorateError with code `conflict`, instead of marking a job for removal
+   */
+  cancelIn?(
+    query: DriverQuery,
+    queue: string,
+    ids: readonly string[],
+    mode: CancelMode,
+    options?: CallOptions,
+  ): Promise<readonly (boolean | 'marked')[]>;
+  /**
+   * Applies a `done` settlement in the user's transaction, and returns `true`. Changes nothing if the job is not
+   * running under the claim, or was cancelled. An engine that has it must have `completionStates` too.
+   */
+  completeIn?(
+    query: DriverQuery,
+    queue: string,
+    settlement: Settlement,
+    options?: CallOptions,
+  ): Promise<boolean | CancelMode>;
+  /** Returns what has become of calls of `completeIn`, without waiting for their transactions. */
+  completionStates?(
+    queue: string,
+    jobs: readonly HeldJob[],
+    options?: CallOptions,
+  ): Promise<readonly CompletionState[]>;
+  /** In the user's transaction, removes those of the jobs that have been done for at least `minAgeMs`. */
+  freeIdsIn?(
+    query: DriverQuery,
+    queue: string,
+    ids: readonly string[],
+    minAgeMs: number,
+    options?: CallOptions,
+  ): Promise<void>;
+  /** Returns for each job whether it still runs under its claim, and is not cancelled. It writes nothing. */
+  stillRunning?(queue: string, jobs: readonly HeldJob[], options?: CallOptions): Promise<readonly boolean[]>;
   /**
    * Like `list` for unfinished jobs, but in the order of an index, so that the cost does not grow with the queue.
    * A job whose due time changes may move between pages. `delayed` jobs are the waiting jobs that are not due yet, the

@@ -21,6 +21,9 @@ const MIN_ATTEMPT_MS = 1000;
  */
 const EXPIRY_GRACE = { pauses: 10, pauseMs: 50 };
 
+/** How often an attempt that has ended checks whether the transaction of its `Queue.complete` has ended too. */
+const COMPLETION_POLL_MS = 50;
+
 interface Settings {
   readonly link: JobsLink;
   readonly queue: string;
@@ -37,6 +40,8 @@ interface PendingWrite {
   readonly run: JobRun;
   /** Whether the attempt still held the job's lease. Set when the engine responds. */
   heldLease: boolean;
+  /** Whether the update was not sent, because the transaction that completes the job is still open. */
+  isPostponed?: boolean;
 }
 
 /** A claim that waits to be sent with the next writes. */
@@ -69,6 +74,8 @@ export class Leases {
   #isRenewing = false;
   /** Whether a renewal of all runs is waiting to be sent. */
   #isRenewingAll = false;
+  /** The search for cancelled jobs, with whether another one was requested meanwhile. */
+  #search: { isOutdated: boolean } | undefined;
   /** Whether a finished run's result is waiting to be sent. */
   #hasPendingResult = false;
   #pendingClaim: PendingClaim | undefined;
@@ -90,17 +97,23 @@ export class Leases {
   /** Keeps renewing a run's lease until its result is stored. */
   hold(run: JobRun): void {
     const { id } = run.stored;
-    this.#runs.get(id)?.release(leaseLost(id, RECLAIMED_REASON));
+    const previous = this.#runs.get(id);
+    if (previous !== undefined && this.#explainsAbsence(previous)) this.#markCompleted(previous);
+    else previous?.release(leaseLost(id, RECLAIMED_REASON));
     this.#runs.set(id, run);
     this.#deadlines.add(run, run.validUntil);
   }
 
   /** Sends a run's progress or result. Resolves with whether the run still owned its job. Never rejects. */
   async write(run: JobRun): Promise<boolean> {
-    const write = { run, heldLease: false };
-    this.#hasPendingResult ||= run.nextState !== undefined;
+    const write: PendingWrite = { run, heldLease: false };
+    const isResult = run.nextState !== undefined;
+    this.#hasPendingResult ||= isResult;
     await this.#batch.add(write);
-    return write.heldLease;
+    const { link, signal } = this.#settings;
+    if (write.isPostponed !== true || !isResult || signal.aborted) return write.heldLease;
+    await sleepInBackground(link.clock, COMPLETION_POLL_MS, signal);
+    return this.write(run);
   }
 
   /** Whether a claim can share a request with pending results. */
@@ -121,8 +134,26 @@ export class Leases {
     return Promise.all(this.#expiringWithin(0).map((run) => this.write(run)));
   }
 
-  /** Renews all leases now, to learn which jobs were cancelled. */
-  renewAll(): void {
+  /** Learns which jobs were cancelled, from the answers to renewals. Never rejects. */
+  async findCancelled(): Promise<void> {
+    const { link, queue, signal } = this.#settings;
+    const { engine } = link;
+    if (engine.stillRunning === undefined || this.#runs.size === 0) return this.#renewAll();
+    if (this.#search !== undefined) return void (this.#search.isOutdated = true);
+    // Read first, since an engine without notifications asks for this at every poll.
+    const search = (this.#search = { isOutdated: false });
+    const runs = [...this.#runs.values()];
+    const held = runs.map((run) => run.held);
+    const answers = await link
+      .attempt(signal, (signal) => engine.stillRunning!(queue, held, { signal }))
+      .catch(() => []); // the renewals report the error
+    for (const [index, run] of runs.entries())
+      if (answers[index] !== true && run.nextState === undefined) void this.write(run);
+    this.#search = undefined;
+    if (search.isOutdated) return this.findCancelled();
+  }
+
+  #renewAll(): void {
     if (this.#isRenewingAll) return;
     this.#isRenewingAll = this.#runs.size > 0;
     for (const run of this.#runs.values()) void this.write(run);
@@ -190,14 +221,18 @@ export class Leases {
     this.#pendingClaim = undefined;
     this.#hasPendingResult = false;
     this.#isRenewingAll = false;
-    const sent = writes.filter(({ run }) => this.#isTracked(run));
+    if (writes.some(({ run }) => run.completion !== undefined)) await this.#checkCompletions(writes);
+    const sent = writes.filter(({ run, isPostponed }) => this.#isTracked(run) && isPostponed !== true);
     const runs = [...new Set(sent.map(({ run }) => run))];
     if (runs.length === 0) return pendingClaim?.resolve(null);
     const settlements = runs.map((run) => run.takeSettlement(ttlMs));
+    const completions = runs.map((run) => run.completion);
     const { answers, claimed, sentAt, lossReason } = await this.#settle(settlements, pendingClaim);
     for (const [index, run] of runs.entries()) {
       const answer = answers[index] ?? false;
       run.wasExchanged = claimed !== null;
+      // A completion has overtaken this renewal. The next write finds out whether that is why it was refused.
+      if (answer === false && run.completion !== completions[index]) continue;
       if (typeof answer === 'string') run.cancel(answer);
       if (answer === false) this.#lose(run, lossReason);
       else if (settlements[index]!.type === 'renew') this.#extend(run, sentAt + ttlMs);
@@ -207,6 +242,41 @@ export class Leases {
     for (const write of sent) write.heldLease = write.run.isStored || this.#isTracked(write.run);
     this.#lastError = undefined;
     pendingClaim?.resolve(claimed);
+  }
+
+  /**
+   * Finds out whether the calls of `Queue.complete` were committed. An open transaction has locked its job, so a write
+   * to that job is postponed: it would hold up the whole batch.
+   */
+  async #checkCompletions(writes: readonly PendingWrite[]): Promise<void> {
+    const { link, queue } = this.#settings;
+    const checked = writes.filter(({ run }) => run.completion !== undefined && this.#isTracked(run));
+    if (checked.length === 0) return;
+    const held = checked.map(({ run }) => run.held);
+    const states = await this.#retry((timeoutMs) =>
+      link.attempt(
+        this.#settings.signal,
+        (signal) => link.engine.completionStates!(queue, held, { signal: markAsMaintenance(signal) }),
+        timeoutMs,
+      ),
+    ).catch(() => []); // the worker has ended, so the write fails too
+    for (const [index, write] of checked.entries()) {
+      const state = states[index];
+      write.isPostponed = state === 'open';
+      if (state === 'committed' || (state === 'gone' && this.#explainsAbsence(write.run)))
+        this.#markCompleted(write.run);
+    }
+  }
+
+  /** Whether a job that is gone was completed and then deleted. During the lease, no other worker can have taken it. */
+  #explainsAbsence(run: JobRun): boolean {
+    return run.completion === 'written' && this.#settings.link.clock.now() < run.validUntil;
+  }
+
+  #markCompleted(run: JobRun): void {
+    run.completion = 'committed';
+    run.isStored = true;
+    if (this.#isTracked(run)) this.#runs.delete(run.stored.id);
   }
 
   #extend(run: JobRun, validUntil: number): void {
@@ -221,27 +291,21 @@ export class Leases {
     run.release(run.leaseError ?? leaseLost(run.stored.id, isLate ? this.#expiryReason() : reason));
   }
 
-  /**
-   * Retries a request until it succeeds or the worker aborts. The timeout is short enough to retry a hung request
-   * before the leases expire.
-   */
+  /** Sends settlements until the engine answers or the worker aborts. */
   async #settle(settlements: readonly Settlement[], pendingClaim: PendingClaim | undefined): Promise<SettleResult> {
-    const { link, queue, ttlMs, report, signal } = this.#settings;
-    const { clock, random, engine } = link;
-    let failures = 0;
-    const attempt = async () => {
+    const { link, queue, signal } = this.#settings;
+    const { clock, engine } = link;
+    let attempts = 0;
+    const attempt = async (timeoutMs: number | undefined) => {
       const sentAt = clock.now();
       // After a failure the worker retries its claim separately, so that a failing claim cannot block writes.
-      const mayClaim = pendingClaim !== undefined && failures === 0 && this.#expiringWithin(0).length === 0;
+      const mayClaim = attempts++ === 0 && pendingClaim !== undefined && this.#expiringWithin(0).length === 0;
       if (!mayClaim) pendingClaim?.resolve(null);
       const claim = mayClaim ? pendingClaim.createClaim() : null;
       const isMaintenance = claim === null || settlements.some(({ type }) => type === 'renew');
       const request = (signal: AbortSignal): Promise<Exchanged> =>
         engine.exchange?.(queue, settlements, claim, { signal }) ??
         engine.settle(queue, settlements, { signal }).then((answers) => ({ answers, claimed: null }));
-      const shortMs = exponentialMs(Math.max(MIN_ATTEMPT_MS, ttlMs / 4), failures++);
-      // `undefined` selects the link's timeout, which grows on a slow network.
-      const timeoutMs = shortMs < ATTEMPT_MS ? shortMs : undefined;
       return {
         ...(await link.attempt(
           signal,
@@ -252,20 +316,29 @@ export class Leases {
         lossReason: RECLAIMED_REASON,
       };
     };
-    const retryOptions = {
-      ...BACK_OFF,
-      maxBackoffMs: Math.min(BACK_OFF.maxBackoffMs, ttlMs / 6),
-      clock,
-      random,
-      signal,
+    return this.#retry(attempt).catch((error: unknown) => ({
+      answers: [],
+      claimed: null,
+      sentAt: 0,
+      lossReason: reasonOf(error),
+    }));
+  }
+
+  /**
+   * Retries a request until it succeeds or the worker aborts. The timeout is short enough to retry a hung request
+   * before the leases expire.
+   */
+  #retry<Result>(request: (timeoutMs: number | undefined) => Promise<Result>): Promise<Result> {
+    const { link, ttlMs, report, signal } = this.#settings;
+    const { clock, random } = link;
+    let failures = 0;
+    const attempt = (): Promise<Result> => {
+      const shortMs = exponentialMs(Math.max(MIN_ATTEMPT_MS, ttlMs / 4), failures++);
+      // `undefined` selects the link's timeout, which grows on a slow network.
+      return request(shortMs < ATTEMPT_MS ? shortMs : undefined);
     };
-    return retryForever(retryOptions, attempt, (error) => report((this.#lastError = error))).catch(
-      (error: unknown) => ({
-        answers: [],
-        claimed: null,
-        sentAt: 0,
-        lossReason: reasonOf(error),
-      }),
-    );
+    const maxBackoffMs = Math.min(BACK_OFF.maxBackoffMs, ttlMs / 6);
+    const retryOptions = { ...BACK_OFF, maxBackoffMs, clock, random, signal };
+    return retryForever(retryOptions, attempt, (error) => report((this.#lastError = error)));
   }
 }

@@ -57,6 +57,14 @@ export class JobsLink extends EngineLink<InternalEngine> {
           return waitAtMost({ clock: this.clock, timeoutMs: RECORD_TIMEOUT_MS }, recorded);
   }
 
+  /** Returns the attempt at a job that has this token, while its handler runs in a local worker. */
+  findRun(queue: string, id: string, token: number): JobRun | undefined {
+    for (const { runs } of this.#workersOf(queue))
+      for (const run of runs.keys())
+        if (run.stored.id === id && run.stored.token === token && run.nextState === undefined) return run;
+    return undefined;
+  }
+
   /** Leaves out the ids of the jobs whose handlers have started in a local worker. */
   withoutStarted(queue: string, ids: readonly string[]): string[] {
     const others = new Set(ids);

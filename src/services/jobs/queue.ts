@@ -1,5 +1,5 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { warn } from '../../base/core/report.js';
 import { checkHandler } from '../../base/core/callback-results.js';
 import { withUnknownOutcome } from '../../base/core/outcome.js';
@@ -21,6 +21,13 @@ import {
 } from './draft.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
 import { asDebounce, readQueueHealth, readWaitReasons, type QueueHealth, type WaitReason } from './health.js';
+import {
+  cancelInTransaction,
+  checkQuery,
+  completeInTransaction,
+  type ChangeJobsOptions,
+  type CompleteJobOptions,
+} from './in-transaction.js';
 import type { JobsLink } from './link.js';
 import { readPage, readKeyPage } from './listing.js';
 import { OptionConflicts } from './option-conflicts.js';
@@ -207,6 +214,22 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
+   * Completes a running job in your own transaction, so that the handler's writes and the job's end commit together.
+   * Call it in the handler, on an SQL engine. After the commit the job is done, whatever the handler does next. After a
+   * rollback it is still running. Let an error of this call roll the transaction back.
+   *
+   * @param job - the handler's argument
+   * @throws QuorateError with code `lease-lost`, `cancelled`, `timeout` or `closed` if this attempt may no longer
+   * complete the job; `not-encodable` or `too-large`; InvalidOptionError; the errors of the database, unchanged
+   */
+  async complete(job: Pick<Job, 'id' | 'token'>, options: CompleteJobOptions<Result>): Promise<void> {
+    checkOptions('job', job, "the handler's argument");
+    checkOptions('options', options, 'an object with query');
+    checkOptionKeys('complete', options, 'query result signal', this.#link.reporting);
+    return completeInTransaction(this.#link, this.name, job, options);
+  }
+
+  /**
    * Waits until a job has finished, in any process, and returns its result. By default there is no timeout.
    *
    * @throws QuorateError with code `job-failed` if the job is dead, with the handler's error as `cause`; `not-found` if
@@ -326,12 +349,15 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    *
    * @throws QuorateError with code `not-supported` if the engine does not support it
    */
-  async cancel(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
+  async cancel(ids: string | Iterable<string>, options?: ChangeJobsOptions): Promise<number> {
+    checkCallOptions('cancel', options, 'query signal', this.#link.reporting);
+    if (options?.query !== undefined)
+      return cancelInTransaction(this.#link, this.name, batchesOf(ids), 'dead', options);
     this.#requireFeature('cancel');
     // Cancel the batches in order, since dead jobs are retried in the order in which they died.
     return countChanged(batchesOf(ids), options?.signal, async (batch) => {
-      const answers = await this.#call('cancel', options, (engine, signal) =>
-        engine.cancel!(this.name, batch, 'dead', { signal }),
+      const answers = await this.#link.call(options?.signal, (signal) =>
+        this.#link.engine.cancel!(this.name, batch, 'dead', { signal }),
       );
       await this.#link.returnPrefetched(this.name, new Set(batch));
       return answers;
@@ -345,9 +371,14 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    *
    * More than 1,000 ids are processed in batches, starting from the end. List the ids of each key in queue order, so
    * that removing one batch does not unblock the remaining jobs.
+   *
+   * @throws QuorateError with code `conflict` if `query` is given and a job with a key is running, since a transaction
+   * cannot wait for the handler
    */
-  async remove(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
-    checkCallOptions('remove', options, 'signal', this.#link.reporting);
+  async remove(ids: string | Iterable<string>, options?: ChangeJobsOptions): Promise<number> {
+    checkCallOptions('remove', options, 'query signal', this.#link.reporting);
+    if (options?.query !== undefined)
+      return cancelInTransaction(this.#link, this.name, batchesOf(ids), 'removed', options);
     return countChanged(batchesOf(ids).reverse(), options?.signal, (batch) =>
       removeJobs(this.#link, this.name, batch, options?.signal),
     );
@@ -448,20 +479,15 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   ): Promise<AddedJob[]> {
     const { engine } = this.#link;
     let added: AddResults;
+    const ids = drafts.filter(({ hasOwnId }) => hasOwnId).map(({ job }) => job.id);
     if (query === undefined) {
-      const ids = drafts.filter(({ hasOwnId }) => hasOwnId).map(({ job }) => job.id);
       const checked = checkAll(drafts).then(() => freeIds(this.#link, this.#rules, ids, signal));
       added = await this.#adder.add(jobs, checked, signal, ifWaiting);
     } else {
-      checkFunction('query', query);
-      if (!engine.caps.transactions)
-        throw new InvalidOptionError(
-          'query',
-          query,
-          `left out, since ${engine.name} cannot add jobs in your transaction`,
-        );
+      checkQuery(this.#link, query, 'add', engine.caps.transactions);
       await checkAll(drafts);
       const call = { signal: checkSignal(signal) };
+      await freeIds(this.#link, this.#rules, ids, signal, query);
       const upserts = ifWaiting && jobs.map((job) => ({ ...job, ifWaiting }));
       added = await (upserts ? engine.upsertIn!(query, upserts, call) : engine.add(jobs, { ...call, query }));
     }

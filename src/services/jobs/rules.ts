@@ -72,6 +72,8 @@ export interface QueueRules extends Required<Omit<QueueOptions, 'input' | 'keep'
   readonly keep: Readonly<Record<'done' | 'dead', Required<Retention>>>;
   /** Whether the user has set `keep.done`. */
   readonly keepsDone: boolean;
+  /** The limit of `keep.done` that keeps its default, if the user has set only the other. */
+  readonly omittedLimit: keyof Retention | undefined;
   /** Whether the user has set `keep.dead`. */
   readonly keepsDead: boolean;
   /** How many crashes in a row make a job dead. `Infinity` if `maxAttempts` alone decides. */
@@ -117,8 +119,14 @@ export function resolveQueueRules(name: string, options: QueueOptions, defaultAt
       dead: resolveRetention('keep.dead', keep.dead, 30 * DAY_MS, Infinity),
     },
     keepsDone: (keep.done?.maxAgeMs ?? keep.done?.maxCount) !== undefined,
+    omittedLimit: omittedLimitOf(keep.done),
     keepsDead: (keep.dead?.maxAgeMs ?? keep.dead?.maxCount) !== undefined,
   };
+}
+
+function omittedLimitOf({ maxAgeMs, maxCount }: Retention = {}): keyof Retention | undefined {
+  if ((maxAgeMs === undefined) === (maxCount === undefined)) return undefined;
+  return maxAgeMs === undefined ? 'maxAgeMs' : 'maxCount';
 }
 
 function checkCount(name: string, value: number, min: number): number {

@@ -2,6 +2,7 @@ import { QuorateError } from '../../base/core/errors.js';
 import { writeObserved } from '../../base/waiting/index.js';
 import { Attempt } from '../../base/waiting/runner.js';
 import { MAX_TEXT_BYTES, type CancelMode, type ChildOutcome, type Settlement, type StoredJob } from './engine.js';
+import type { HeldJob } from './engine-parts.js';
 import type { JobsLink } from './link.js';
 import { encode } from '../engine-client/strings.js';
 import { decode, failedError, weightOf, type Meta, type Outcome } from './values.js';
@@ -98,13 +99,15 @@ export class JobRun extends Attempt {
   isStored = false;
   /** Whether the request that carried this attempt's last update also claimed new jobs, and got a response. */
   wasExchanged = false;
-  readonly #claim: string;
+  /** How far `Queue.complete` has got. A `written` completion may still be rolled back. */
+  completion: 'requested' | 'written' | 'committed' | undefined;
+  readonly held: HeldJob;
   #unsentUpdates: { progress?: string; checkpoint?: string; outcome?: string } = {};
 
   constructor(stored: StoredJob, claim: string, validUntil: number) {
     super();
     this.stored = stored;
-    this.#claim = claim;
+    this.held = { id: stored.id, claim };
     this.validUntil = validUntil;
   }
 
@@ -145,7 +148,12 @@ export class JobRun extends Attempt {
   takeSettlement(ttlMs: number): Settlement {
     const unsent = this.#unsentUpdates;
     this.#unsentUpdates = {};
-    return { id: this.stored.id, claim: this.#claim, ...unsent, ...(this.nextState ?? { type: 'renew', ttlMs }) };
+    return { id: this.stored.id, claim: this.held.claim, ...unsent, ...(this.nextState ?? { type: 'renew', ttlMs }) };
+  }
+
+  /** Builds the settlement for `Queue.complete`. The unsent values stay, since its transaction may roll back. */
+  completionWith(outcome: string): Settlement {
+    return { ...this.held, ...this.#unsentUpdates, type: 'done', outcome };
   }
 
   /** Creates the `Job` object that the handler receives. */

@@ -1,15 +1,18 @@
 /** Deletes finished jobs that exceed a queue's retention limits (its `keep` option). */
 import { QuorateError } from '../../base/core/errors.js';
-import type { Report, ReportOptions } from '../../base/core/report.js';
+import { warn, type Report, type ReportOptions } from '../../base/core/report.js';
 import { sleepInBackground, WakeablePause } from '../../base/waiting/index.js';
+import type { DriverQuery } from '../../io/sql/query.js';
 import { MAX_BATCH } from './engine.js';
 import type { JobsLink } from './link.js';
-import { MAX_COUNT, type QueueRules } from './rules.js';
+import { MAX_COUNT, MAX_MS, type QueueRules, type Retention } from './rules.js';
 
 /** The sweep interval while jobs are finishing. */
 const BUSY_INTERVAL_MS = 1000;
 /** The sweep interval of an idle queue. */
 const IDLE_INTERVAL_MS = 60_000;
+
+const NO_LIMITS = { maxAgeMs: MAX_MS, maxCount: MAX_COUNT };
 
 /**
  * Deletes expired done jobs before an `add` that reuses the id of a done job. With a very short retention (`keep`), the
@@ -20,21 +23,25 @@ export async function freeIds(
   rules: QueueRules,
   ids: readonly string[],
   callerSignal?: AbortSignal,
+  query?: DriverQuery,
 ): Promise<void> {
   const { name, keep } = rules;
   if (ids.length === 0 || (keep.done.maxCount > 0 && keep.done.maxAgeMs >= IDLE_INTERVAL_MS)) return;
+  const minAgeMs = keep.done.maxCount === 0 ? 0 : keep.done.maxAgeMs;
+  if (query !== undefined) return link.engine.freeIdsIn?.(query, name, ids, minAgeMs, { signal: callerSignal });
   const states = await link.call(callerSignal, (signal) => link.engine.states(name, [...new Set(ids)], { signal }));
-  if (states.includes('done')) await link.call(callerSignal, (signal) => sweepAll(link, rules, 'done', signal));
+  if (states.includes('done'))
+    await link.call(callerSignal, (signal) => sweepAll(link, name, 'done', keep.done, signal));
 }
 
-/** Removes the jobs that `keep` does not cover, and returns how many of them were not cancelled. */
+/** Removes the jobs beyond the limits, and returns how many of them were not cancelled. */
 async function sweepAll(
   link: JobsLink,
-  { name, keep }: QueueRules,
+  name: string,
   state: 'done' | 'dead',
+  { maxAgeMs, maxCount }: Required<Retention>,
   callerSignal: AbortSignal,
 ): Promise<number> {
-  const { maxAgeMs, maxCount } = keep[state];
   // An age of 0 includes the current millisecond.
   const rule = { state, maxAgeMs, maxCount: maxAgeMs === 0 ? 0 : maxCount };
   let total = 0;
@@ -46,6 +53,26 @@ async function sweepAll(
   }
 }
 
+/**
+ * Decides when a sweep applies `maxCount`. To do so, an SQL engine reads all kept jobs, so a large limit is checked
+ * after a hundredth of it has finished, a minute after any job has finished, and otherwise rarely.
+ */
+class CountCheck {
+  finishedJobs = 0;
+  #checkedAt = -Infinity;
+
+  /** Returns the limits for a sweep that starts now. */
+  limitsAt(now: number, limits: Required<Retention>): Required<Retention> {
+    const { maxCount } = limits;
+    const intervalMs = IDLE_INTERVAL_MS * (this.finishedJobs > 0 ? 1 : maxCount / 1000);
+    const isDue = this.finishedJobs >= Math.floor(maxCount / 100) || now - this.#checkedAt >= intervalMs;
+    if (!isDue) return { ...limits, maxCount: MAX_COUNT };
+    this.finishedJobs = 0;
+    this.#checkedAt = now;
+    return limits;
+  }
+}
+
 /** Removes the finished jobs of a queue by age and count, until its signal aborts. */
 export class Sweeper {
   readonly #link: JobsLink;
@@ -53,6 +80,10 @@ export class Sweeper {
   readonly #report: Report;
   readonly #signal: AbortSignal;
   readonly #idle: WakeablePause;
+  readonly #reporting: ReportOptions;
+  readonly #countChecks = { done: new CountCheck(), dead: new CountCheck() };
+  /** The limit of `keep.done` that the user has left out, until its effect is reported. */
+  #omittedLimit: keyof Retention | undefined;
   #nextDeadSweepAt = -Infinity;
 
   constructor(link: JobsLink, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
@@ -60,12 +91,16 @@ export class Sweeper {
     this.#rules = rules;
     this.#report = link.reporter(reporting, `the cleanup of the queue ${rules.name} needs attention`);
     this.#signal = signal;
+    this.#reporting = reporting;
+    this.#omittedLimit = rules.omittedLimit;
     this.#idle = new WakeablePause(link.clock);
     void this.#sweepForever();
   }
 
   /** Brings the next sweep forward. */
   onJobFinished(): void {
+    this.#countChecks.done.finishedJobs++;
+    this.#countChecks.dead.finishedJobs++;
     this.#idle.wake();
   }
 
@@ -80,12 +115,33 @@ export class Sweeper {
     }
   }
 
+  #limitsOf(state: 'done' | 'dead'): Required<Retention> {
+    return this.#countChecks[state].limitsAt(this.#link.clock.now(), this.#rules.keep[state]);
+  }
+
+  /** Applies a limit that the user has left out separately, to warn if it removes jobs that the given one keeps. */
+  async #sweepDone(): Promise<void> {
+    const { name } = this.#rules;
+    const [limits, omitted] = [this.#limitsOf('done'), this.#omittedLimit];
+    const sweep = (given: Required<Retention>) => sweepAll(this.#link, name, 'done', given, this.#signal);
+    await sweep(omitted === undefined ? limits : { ...limits, [omitted]: NO_LIMITS[omitted] });
+    if (omitted === undefined || limits[omitted] === NO_LIMITS[omitted]) return;
+    if ((await sweep({ ...NO_LIMITS, [omitted]: limits[omitted] })) === 0) return;
+    this.#omittedLimit = undefined;
+    const problem = `done jobs of the queue ${name} were removed by the default keep.done.${omitted} of ${limits[omitted]}`;
+    warn(
+      this.#reporting,
+      'unsafe-setting',
+      `${problem}, so their ids can be added again; set both maxAgeMs and maxCount`,
+    );
+  }
+
   async #sweep(): Promise<void> {
     const link = this.#link;
     const { maxAgeMs, maxCount } = this.#rules.keep.dead;
-    await sweepAll(link, this.#rules, 'done', this.#signal);
+    await this.#sweepDone();
     if (link.clock.now() < this.#nextDeadSweepAt) return;
-    const count = await sweepAll(link, this.#rules, 'dead', this.#signal);
+    const count = await sweepAll(link, this.#rules.name, 'dead', this.#limitsOf('dead'), this.#signal);
     // If only their age is limited, dead jobs need sweeping only at the idle interval, however busy the queue is.
     if (maxCount === MAX_COUNT) this.#nextDeadSweepAt = link.clock.now() + Math.min(IDLE_INTERVAL_MS, maxAgeMs);
     if (count <= 0) return;

@@ -165,7 +165,7 @@ export class Worker implements AsyncDisposable {
     const report = this.#reportEngine;
     this.#leases = new Leases({ link, queue, ttlMs: this.#ttlMs, report, signal: this.#ended.signal });
     if (link.engine.watchControl !== undefined)
-      releases.push(link.engine.watchControl(queue, 'cancelled', () => this.#leases.renewAll()));
+      releases.push(link.engine.watchControl(queue, 'cancelled', () => void this.#leases.findCancelled()));
     this.#sweeper = new Sweeper(link, rules, this.#reporting, signal);
     new ScheduleDispatcher(link, rules, this.#reporting, signal).start();
     this.#workLoop = this.#work(signal).then(() => releases.forEach((release) => release()));
@@ -321,7 +321,8 @@ export class Worker implements AsyncDisposable {
     // A prefetched job that was removed or taken over has not failed.
     if (nextState === RETURNED.nextState && run.cancelled !== 'dead') return;
     const isOwner = run.isStored && run.cancelled !== 'removed';
-    const type = run.cancelled === 'dead' && nextState.type === 'retry' ? 'dead' : nextState.type;
+    const sentType = run.cancelled === 'dead' && nextState.type === 'retry' ? 'dead' : nextState.type;
+    const type = run.completion === 'committed' ? 'done' : sentType;
     if (!isOwner) this.#counts.lost++;
     else if (type !== 'retry') this.#counts[type]++;
     else if (nextState.isUncounted !== true) this.#counts.retried++;

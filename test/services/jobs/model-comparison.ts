@@ -91,11 +91,11 @@ async function runSteps(
 }
 
 /** Runs the same random calls on `engine` and on the model, and compares the responses. */
-export async function compareWithModel(engine: JobEngine, numRuns: number): Promise<void> {
+export async function compareWithModel(engine: JobEngine, numRuns: number, prefix = 'q'): Promise<void> {
   let queues = 0;
   const steps = fc.array(step, { maxLength: 100, size: 'max' });
   const property = fc.asyncProperty(steps, fc.boolean(), async (steps, hasRate) => {
-    const queue = `q${queues++}`;
+    const queue = `${prefix}${queues++}`;
     const model = new ModelEngine(new VirtualClock(0, 1.8e12), { reopensParents: true });
     expect(await runSteps(engine, queue, steps, hasRate)).toEqual(await runSteps(model, queue, steps, hasRate));
   });

@@ -15,7 +15,7 @@ import { StalledClockGuard } from './stalled-clock.js';
 import { createScheduleSnapshot, readPage } from './stored.js';
 import { isoOf, timingOf } from './timing.js';
 
-/** How many due schedules are advanced at once. */
+/** The most due schedules that are advanced at once. */
 const BATCH_SIZE = 32;
 
 /** A temporary error is reported only after this many consecutive failures. */
@@ -36,9 +36,11 @@ export class ScheduleDispatcher {
   readonly #lastReportedProblems = new Map<string, string>();
   /**
    * Whether another worker was first to add the last scheduled job. If so, this worker reduces contention by polling
-   * slightly later and reading only one schedule.
+   * slightly later.
    */
   #isStandby = false;
+  /** Starts at 1 and doubles while this worker wins every race, since all workers read the same due schedules. */
+  #batchSize = 1;
   readonly #stalledClock = new StalledClockGuard();
 
   constructor(link: JobsLink, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
@@ -76,7 +78,7 @@ export class ScheduleDispatcher {
   async #dispatch(): Promise<number> {
     const { engine, random } = this.#link;
     const { now, schedules, nextAt } = await this.#link.attempt(this.#signal, (signal) =>
-      engine.dueSchedules!(this.#rules.name, this.#isStandby ? 1 : BATCH_SIZE, { signal }),
+      engine.dueSchedules!(this.#rules.name, this.#batchSize, { signal }),
     );
     let waitMs = 0;
     if (schedules.length > 0) {
@@ -85,6 +87,8 @@ export class ScheduleDispatcher {
     } else {
       waitMs = Math.max((nextAt ?? Infinity) - now, this.#stalledClock.minWaitMs(now));
     }
+    const isWinning = !this.#isStandby && schedules.length > 0;
+    this.#batchSize = isWinning ? Math.min(2 * this.#batchSize, BATCH_SIZE) : 1;
     return waitMs + (this.#isStandby ? backOffMs(STANDBY_DELAY, 1, random) : 0);
   }
 

@@ -11,7 +11,8 @@ import { insertWithinLimit, insertInPostgres } from './postgres.js';
 import type { Parent } from './rows.js';
 import type { JobSession } from './session.js';
 import type { Columns } from '../../../io/sql/session.js';
-import { numberOrNull, raw, textOf } from '../../../io/sql/template.js';
+import { numberOrNull, raw, sql, textOf } from '../../../io/sql/template.js';
+import { adjustQueueSizes, mergeSizes, type SizeEstimates } from './sizes.js';
 import { BEHIND, DEAD, LATER, positionOf, RUNNING, STARTED, qualify } from './tables.js';
 import { movedToken } from './tokens.js';
 
@@ -25,8 +26,7 @@ interface Addition {
 }
 
 interface AddContext {
-  /** Whether the transaction is the user's. */
-  readonly inUserTransaction: boolean;
+  readonly estimates: SizeEstimates;
   /**
    * Cached job counts per queue, from the last compaction of the `sizes` table. Serializable transactions use these,
    * because reading the table would cause serialization failures.
@@ -67,12 +67,13 @@ export async function add(
 async function addInOneStatement(
   session: JobSession,
   additions: readonly Addition[],
-  { inUserTransaction, onNeedsCompaction }: AddContext,
+  { estimates, onNeedsCompaction }: AddContext,
 ) {
   const { queue, maxJobs } = additions[0]!.job;
   const isSimple = ({ job }: Addition): boolean =>
     job.queue === queue && job.maxJobs === maxJobs && job.runAt === 0 && job.children === null && !job.history;
-  if (session.dialect !== 'postgres' || inUserTransaction || !additions.every(isSimple)) return undefined;
+  if (session.dialect !== 'postgres' || session.inUserTransaction || !additions.every(isSimple)) return undefined;
+  estimates.forget(queue);
   const rows = additions.map((addition) => rowOf(addition, 0));
   const maxSize = Math.min(maxJobs, Number.MAX_SAFE_INTEGER) - rows.length;
   const { paths, size, sizeRows } = await insertWithinLimit(session, queue, rows, maxSize);
@@ -85,12 +86,12 @@ async function addInSteps(session: JobSession, all: readonly Addition[], context
   let additions = all;
   const { now, sizes } = await readSizes(session, additions, context);
   if (session.dialect !== 'postgres' || firstOverLimit(additions, sizes) !== undefined) {
-    const existing = await session.find([...new Set(all.map(({ root }) => root))]);
+    const existing = await findTaken(session, [...new Set(all.map(({ root }) => root))]);
     additions = additions.filter(({ root }) => !existing.has(root));
   }
   const overflow = firstOverLimit(additions, sizes)?.job;
   if (overflow !== undefined) throw queueFull(overflow.queue, overflow.maxJobs);
-  const inserted = await insert(session, additions, now, context);
+  const inserted = await insert(session, additions, now);
   await linkChildren(session, additions, inserted);
   return inserted;
 }
@@ -106,30 +107,53 @@ function flatten(job: NewJob, parent: Parent | null, root: string): Addition[] {
   ];
 }
 
-/** Reads the server's time, and the number of unfinished jobs in each queue. */
-async function readSizes(
-  session: JobSession,
-  additions: readonly Addition[],
-  { inUserTransaction, lastSizes, onNeedsCompaction }: AddContext,
-) {
-  // Two serializable transactions that both read and insert sizes would abort each other.
-  const isSerializable = raw(
-    session.dialect === 'postgres' && inUserTransaction
-      ? "current_setting('transaction_isolation') = 'serializable'"
-      : '1 = 0',
+/** Returns the paths that are taken. An old snapshot may still show a job that was removed. */
+async function findTaken(session: JobSession, paths: readonly string[]): Promise<Set<string>> {
+  const found = [...(await session.find(paths)).keys()];
+  if (!session.hasOldSnapshot) return new Set(found);
+  const rows = await session.runBatched(
+    found,
+    (batch) => sql`SELECT path ${session.from('ids', 'path', batch)} LOCK IN SHARE MODE`,
   );
+  return new Set(rows.map((row) => textOf(row['path'])));
+}
+
+/** Reads the server's time, and the number of unfinished jobs in each queue. */
+async function readSizes(session: JobSession, additions: readonly Addition[], context: AddContext) {
   const sizes = new Map<string, number>();
   let now = 0;
-  for (const queue of new Set(additions.map(({ job }) => job.queue))) {
-    const [row] =
-      await session.run`SELECT ${session.now} AS now, sum(amount) AS size, CASE WHEN ${isSerializable} THEN NULL ELSE count(*) END AS parts
-      FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue} AND NOT (${isSerializable})`;
-    const sizeRows = numberOrNull(row!['parts']);
-    now = Number(row!['now']);
-    sizes.set(queue, sizeRows === null ? (lastSizes.get(queue) ?? 0) : Number(row!['size']));
-    if (sizeRows === null || sizeRows > MAX_SIZE_ROWS) onNeedsCompaction(queue);
+  for (const [queue, maxJobs] of new Map(additions.map(({ job }) => [job.queue, job.maxJobs]))) {
+    const count = additions.filter(({ job }) => job.queue === queue).length;
+    const estimate = session.inUserTransaction ? context.estimates.take(queue, count, maxJobs) : undefined;
+    const found =
+      estimate === undefined
+        ? await readSize(session, queue, count, context)
+        : { now: await session.time(), size: estimate };
+    now = found.now;
+    sizes.set(queue, found.size);
   }
   return { now, sizes };
+}
+
+/** Reads the server's time and a queue's size, before `count` jobs are added. */
+async function readSize(session: JobSession, queue: string, count: number, context: AddContext) {
+  const { dialect, inUserTransaction } = session;
+  // Two serializable transactions that both read and insert sizes would abort each other.
+  const isSerializable = raw(
+    dialect === 'postgres' && inUserTransaction ? "current_setting('transaction_isolation') = 'serializable'" : '1 = 0',
+  );
+  const [row] =
+    await session.run`SELECT ${session.now} AS now, sum(amount) AS size, CASE WHEN ${isSerializable} THEN NULL ELSE count(*) END AS parts
+      FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue} AND NOT (${isSerializable})`;
+  const sizeRows = numberOrNull(row!['parts']);
+  const size = sizeRows === null ? (context.lastSizes.get(queue) ?? 0) : Number(row!['size']);
+  context.estimates.forget(queue);
+  if (sizeRows === null || sizeRows > MAX_SIZE_ROWS) context.onNeedsCompaction(queue);
+  if (inUserTransaction && sizeRows !== null && sizeRows > MAX_SIZE_ROWS) {
+    if (dialect === 'sqlite') await mergeSizes(session, queue);
+    else context.estimates.record(queue, size + count, sizeRows);
+  }
+  return { now: Number(row!['now']), size };
 }
 
 /** The first job that would exceed its queue's `maxJobs`. */
@@ -178,16 +202,11 @@ function rowOf({ job, path, parent }: Addition, now: number): Columns {
 }
 
 /** Inserts jobs with their wake-up rows and size deltas, and returns the paths of the new jobs. */
-async function insert(
-  session: JobSession,
-  additions: readonly Addition[],
-  now: number,
-  { inUserTransaction }: AddContext,
-) {
+async function insert(session: JobSession, additions: readonly Addition[], now: number) {
   if (additions.length === 0) return new Set<string>();
   const rows = additions.map((addition) => rowOf(addition, now));
   if (session.dialect === 'postgres')
-    return new Set((await insertInPostgres(session, rows, inUserTransaction)).map((row) => textOf(row['path'])));
+    return new Set((await insertInPostgres(session, rows)).map((row) => textOf(row['path'])));
   const inserted = session.dialect === 'mysql' ? await reserveIds(session, rows) : rows;
   await session.insert('jobs', inserted);
   // One wake-up row per key, with the priority of its first job: only that job can start.
@@ -219,16 +238,6 @@ async function reserveIds(session: JobSession, rows: readonly Columns[]): Promis
     const half = rows.length >> 1;
     return [...(await reserveIds(session, rows.slice(0, half))), ...(await reserveIds(session, rows.slice(half)))];
   }
-}
-
-/** Adds `step` to a queue's size for each occurrence of its name in `queues`. */
-export function adjustQueueSizes(session: JobSession, queues: readonly string[], step: 1 | -1): Promise<void> {
-  const amounts = new Map<string, number>();
-  for (const queue of queues) amounts.set(queue, (amounts.get(queue) ?? 0) + step);
-  return session.insert(
-    'sizes',
-    Array.from(amounts, ([queue, amount]) => ({ queue, amount })),
-  );
 }
 
 /** Creates the outcome rows of new children, and deletes the children whose parent turned out to be a duplicate. */

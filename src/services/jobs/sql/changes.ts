@@ -6,18 +6,21 @@
  * identified by its parent's `family` and its index, `place`. A wake-up row in the table `notes` makes the next claim
  * recheck a key or a parent.
  */
+import { QuorateError } from '../../../base/core/errors.js';
 import type { Columns } from '../../../io/sql/session.js';
 import { joinSql, numberOrNull, raw, sql, textOrNull } from '../../../io/sql/template.js';
 import { CANCEL_MARKS } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, type CancelMode, type ChildOutcome, type Settlement } from '../engine.js';
-import { initialColumns, adjustQueueSizes } from './add.js';
+import { initialColumns } from './add.js';
 import { HAS_CANCEL_MARK, type JobEntry } from './rows.js';
 import type { JobChange, JobSession } from './session.js';
+import { adjustQueueSizes } from './sizes.js';
 import {
   DEAD,
   DONE,
   HELD,
   LATER,
+  PARENT,
   transitionOf,
   positionOf,
   READY,
@@ -100,6 +103,39 @@ export async function settle(
   });
   await session.update(changes);
   return { answers, parentQueues: await endJobs(session, queue, ended) };
+}
+
+/** Ends a job as done, unless it has left its claim or was cancelled. Unlike `settle`, it refuses a repeat. */
+export async function complete(
+  session: JobSession,
+  queue: string,
+  { id, claim, progress, checkpoint, outcome }: Settlement,
+): Promise<ChangeResult<boolean | CancelMode>> {
+  const [entry] = await lockJobs(session, queue, [id]);
+  const answer = entry?.claim === claim && entry.stage === RUNNING && (entry.cancelMode ?? true);
+  const ended: EndedJob[] =
+    answer === true ? [{ entry: entry!, state: 'done', columns: { progress, checkpoint, outcome } }] : [];
+  return { answers: [answer], parentQueues: await endJobs(session, queue, ended) };
+}
+
+/**
+ * Deletes those of the jobs that have been done for `minAgeMs`. It locks no unfinished job, whose worker would wait.
+ *
+ * @param alsoDone - the paths of done jobs that the session's snapshot may not show
+ */
+export async function deleteIfDone(
+  session: JobSession,
+  paths: readonly string[],
+  alsoDone: readonly string[],
+  minAgeMs: number,
+): Promise<void> {
+  const done = [...(await session.find(paths)).values()].filter(({ stage }) => stage === DONE).map(({ path }) => path);
+  const locked = [...(await session.find([...new Set([...done, ...alsoDone])], 'wait')).values()];
+  if (locked.length === 0) return;
+  const latest = minAgeMs === 0 ? Infinity : ((await session.time()) - minAgeMs) * 1000;
+  const expired = locked.filter(({ stage, moment }) => stage === DONE && moment <= latest);
+  await leaveTombstones(session, expired);
+  await session.deleteJobs(expired);
 }
 
 interface EndedJob {
@@ -281,12 +317,13 @@ export async function cancel(
   ids: readonly string[],
   mode: CancelMode,
 ): Promise<ChangeResult<boolean | 'marked'>> {
-  await session.lockQueue(queue, 'wait');
   const marks: JobChange[] = [];
   const ended: EndedJob[] = [];
-  const answers = (await lockJobs(session, queue, ids)).map((entry) => {
+  const answers = (await lockForCancel(session, queue, ids, mode)).map((entry, index) => {
     if (entry === undefined || (mode === 'dead' && entry.stage > RUNNING)) return false;
     if (entry.stage === RUNNING && (mode === 'dead' || entry.line !== null)) {
+      // The id would stay taken until the handler stops, so an `add` in the same transaction would be dropped.
+      if (mode === 'removed' && session.inUserTransaction) throw stillRunningError(queue, ids[index]!);
       if (entry.cancelMode !== 'removed') marks.push({ seq: entry.seq, outcome: CANCEL_MARKS[mode] });
       return 'marked';
     }
@@ -295,6 +332,27 @@ export async function cancel(
   });
   await session.update(marks);
   return { answers, parentQueues: await endJobs(session, queue, ended) };
+}
+
+/**
+ * Locks the jobs to cancel, and their queue. A user's transaction may stay open for long, so it locks the queue only
+ * if it must: a claim unblocks jobs under that lock alone, and would bring a blocked job back from the dead.
+ */
+async function lockForCancel(session: JobSession, queue: string, ids: readonly string[], mode: CancelMode) {
+  const needsQueue = (entries: readonly (JobEntry | undefined)[]): boolean =>
+    entries.some((entry) => entry !== undefined && entry.stage <= PARENT);
+  if (session.inUserTransaction && mode === 'removed') return lockJobs(session, queue, ids);
+  const locksQueueFirst =
+    !session.inUserTransaction || needsQueue([...(await session.find(ids.map((id) => qualify(queue, id)))).values()]);
+  if (locksQueueFirst) await session.lockQueue(queue, 'wait');
+  const entries = await lockJobs(session, queue, ids);
+  if (!locksQueueFirst && needsQueue(entries)) await session.lockQueue(queue, 'wait');
+  return entries;
+}
+
+function stillRunningError(queue: string, id: string): QuorateError {
+  const problem = `the job ${id} of the queue ${queue} has a key and is running, so a transaction cannot remove it`;
+  return new QuorateError('conflict', `${problem}; cancel it instead, or remove it without query`);
 }
 
 export async function runNow(session: JobSession, queue: string, ids: readonly string[]): Promise<ChangeResult> {

@@ -12,6 +12,7 @@ import { fullBuckets, removeFullBuckets } from './buckets.js';
 import { selectWakeups, processWakeups } from './wakeups.js';
 import { ENTRY_COLUMNS } from './rows.js';
 import type { JobSession } from './session.js';
+import { mergeSizes, selectSizes } from './sizes.js';
 import { STAGES } from './tables.js';
 import { leaveTombstones, tombstones } from './tokens.js';
 
@@ -25,9 +26,6 @@ const MAX_LEFTOVERS = 100;
  * that keeps its fencing tokens increasing.
  */
 const HAS_OWN_ID = raw(`meta LIKE '%${OWN_ID_MARKER}%'`);
-
-const sizesOf = (session: JobSession, queue: string): Sql =>
-  sql`SELECT seq, amount FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue}`;
 
 /**
  * Finds out in one statement what a sweep has to do. `isOld` is the condition for the jobs to remove, if there are any.
@@ -44,7 +42,7 @@ export async function planSweep(
   );
   const [row] = await session.run`SELECT * FROM (
       SELECT ${session.now} AS now, ${session.firstTime(queue, stage)} AS oldest,
-        ${session.count(session.first(MAX_LEFTOVERS, sizesOf(session, queue)))} + ${session.count(selectWakeups(session, queue, MAX_LEFTOVERS))}
+        ${session.count(session.first(MAX_LEFTOVERS, selectSizes(session, queue)))} + ${session.count(selectWakeups(session, queue, MAX_LEFTOVERS))}
           + ${session.count(fullBuckets(session, queue, MAX_LEFTOVERS))} AS leftovers) clock
     LEFT JOIN (SELECT * FROM (${newest}) newest ORDER BY moment DESC, seq DESC LIMIT 1 OFFSET ${Math.min(maxCount, MAX_COUNT)}) surplus ON 1 = 1`;
   const { now, oldest, leftovers, moment, seq } = row!;
@@ -98,14 +96,5 @@ export async function compactQueue(
   if (!(await session.lockQueue(queue, locking))) return undefined;
   const hasUnblocked = await processWakeups(session, queue, 1, await session.time());
   await removeFullBuckets(session, queue);
-  const sizes = await session.run`${sizesOf(session, queue)} LIMIT ${10 * MAX_BATCH}`;
-  const size = sizes.reduce((sum, row) => sum + Number(row['amount']), 0);
-  if (sizes.length < 2) return { size, hasUnblocked };
-  await session.delete(
-    'sizes',
-    'seq',
-    sizes.map((row) => Number(row['seq'])),
-  );
-  await session.insert('sizes', [{ queue, amount: size }]);
-  return { size, hasUnblocked };
+  return { size: await mergeSizes(session, queue), hasUnblocked };
 }

@@ -15,10 +15,10 @@ import { joinSql, raw, sql, textOf, type Sql } from '../../../io/sql/template.js
 import { isExemptFromDedup } from '../engine-parts.js';
 import { MAX_BATCH, type UpsertedJob } from '../engine.js';
 import { decode, type Meta } from '../values.js';
-import { adjustQueueSizes } from './add.js';
 import { reschedule } from './changes.js';
 import { ENTRY_COLUMNS, entryOf, type JobEntry } from './rows.js';
 import type { JobSession } from './session.js';
+import { adjustQueueSizes } from './sizes.js';
 import { LATER, NEXT, qualify, STARTED } from './tables.js';
 
 /**

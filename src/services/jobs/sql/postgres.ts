@@ -38,11 +38,8 @@ const SET_LOCK_TIMEOUT = raw("WHERE (SELECT set_config('lock_timeout', '500', tr
  * Inserts jobs with their wake-up rows and size deltas, and returns the `path` of each new job. Workers are notified on
  * commit.
  */
-export function insertInPostgres(
-  session: JobSession,
-  rows: readonly Columns[],
-  inUserTransaction: boolean,
-): Promise<readonly Row[]> {
+export function insertInPostgres(session: JobSession, rows: readonly Columns[]): Promise<readonly Row[]> {
+  const { inUserTransaction } = session;
   const { typed, names } = 'attempts' in rows[0]! ? COLUMNS.moved : COLUMNS.added;
   const source = sql`SELECT * FROM ${recordsOf(rows, typed)} ${inUserTransaction ? NOTHING : SET_LOCK_TIMEOUT}`;
   return session.run`WITH ${insertCtes(session, names, source)} SELECT path FROM added ${inUserTransaction ? NOTHING : PREPARED}`;
@@ -85,6 +82,12 @@ function insertCtes(session: JobSession, names: Sql, source: Sql): Sql {
     sized AS (
       INSERT INTO ${session.table('sizes')} (queue, amount) SELECT queue, count(*) FROM added WHERE finished_at IS NULL GROUP BY queue
       RETURNING pg_notify(${channelOf(session.prefix)}::text, 'ready ' || queue))`;
+}
+
+/** Sends wake-up messages when the session's transaction commits. */
+export async function notifyOnCommit(session: JobSession, messages: readonly string[]): Promise<void> {
+  await session.run`SELECT pg_notify(${channelOf(session.prefix)}::text, value)::text
+    FROM json_array_elements_text(${JSON.stringify(messages)}::text::json)`;
 }
 
 /** Settles the jobs that are running under their claim, have no parent and are not cancelled. Returns their paths. */

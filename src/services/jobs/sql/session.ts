@@ -7,8 +7,18 @@ import type { Table } from './tables.js';
 /** New values for the job with this `seq`. */
 export type JobChange = Columns & { readonly seq: number };
 
+const byPath = (entries: readonly JobEntry[]) => new Map(entries.map((entry) => [entry.path, entry]));
+
 /** Accesses the job tables through one connection. `tables.ts` explains the columns. */
 export class JobSession extends SqlSession<Table> {
+  /** Whether the transaction is the user's, which may stay open for long, and may read from an old snapshot. */
+  inUserTransaction = false;
+
+  /** Whether a read without a lock may miss committed changes that a write would see, as at MySQL's default level. */
+  get hasOldSnapshot(): boolean {
+    return this.inUserTransaction && this.dialect === 'mysql';
+  }
+
   /**
    * A query for the jobs in a stage, in scheduling order: by rank (`tier`), then timestamp (`moment`), then insertion
    * (`seq`).
@@ -59,14 +69,18 @@ export class JobSession extends SqlSession<Table> {
   /** Returns the existing jobs by path. With `locking`, it also locks them and reads their cancellation marks. */
   async find(paths: readonly string[], locking?: Locking): Promise<Map<string, JobEntry>> {
     const columns = locking === undefined ? ENTRY_COLUMNS : ENTRY_WITH_CANCEL_MARK;
-    const locksByPath = this.dialect !== 'mysql' || locking === undefined;
-    const rows = await this.runBatched(paths, (batch) => {
-      const found = sql`SELECT ${columns} FROM ${this.table('jobs', 'by_path')} WHERE path IN (${batch})`;
-      return locksByPath && locking ? sql`${found} ORDER BY path ${this.lock(locking)}` : found;
-    });
+    const select = async (wanted: readonly string[], lock?: Locking): Promise<JobEntry[]> => {
+      const rows = await this.runBatched(wanted, (batch) => {
+        const found = sql`SELECT ${columns} FROM ${this.table('jobs', 'by_path')} WHERE path IN (${batch})`;
+        return lock ? sql`${found} ORDER BY path ${this.lock(lock)}` : found;
+      });
+      return rows.map(entryOf);
+    };
+    if (this.dialect !== 'mysql' || locking === undefined) return byPath(await select(paths, locking));
     // MySQL locks by primary key instead. A next-key lock on the path could wait for another transaction's insert.
-    const entries = locksByPath ? rows : await this.reread(rows.map(entryOf), columns, locking);
-    return new Map(entries.map(entryOf).map((entry) => [entry.path, entry]));
+    const found = byPath((await this.reread(await select(paths), columns, locking)).map(entryOf));
+    const missed = this.hasOldSnapshot ? paths.filter((path) => !found.has(path)) : [];
+    return byPath([...found.values(), ...(await select(missed, locking))]);
   }
 
   /** Reads columns of the given jobs, in the given order. Skips jobs that no longer exist. */
@@ -111,8 +125,8 @@ export class JobSession extends SqlSession<Table> {
   }
 
   /**
-   * Locks a queue until the transaction ends, and returns whether it got the lock. A user's transaction never holds
-   * this lock.
+   * Locks a queue until the transaction ends, and returns whether it got the lock. A user's transaction holds this
+   * lock only after it has cancelled a job that waits for its key or its children.
    */
   async lockQueue(queue: string, locking: Locking): Promise<boolean> {
     const find = sql`SELECT 1 AS found FROM ${this.table('queues')} WHERE queue = ${queue}`;

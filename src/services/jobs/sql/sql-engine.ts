@@ -10,18 +10,21 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isLockTimeout } from '../../../io/sql/errors.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import type { Locking } from '../../../io/sql/session.js';
-import { afterCommit } from '../../../io/sql/statements.js';
+import { afterCommit, statementsOf } from '../../../io/sql/statements.js';
 import type * as Engine from '../engine.js';
 import { TableAccess, type Connections } from '../../../io/sql/table-access.js';
-import type { EngineResult, InternalEngine, Page } from '../engine-parts.js';
+import type { EngineResult, HeldJob, InternalEngine, Page } from '../engine-parts.js';
 import { add } from './add.js';
-import { cancel, remove, retry, runNow } from './changes.js';
+import { cancel, complete, deleteIfDone, remove, retry, runNow, type ChangeResult } from './changes.js';
 import { hasLimits, readSummary } from './claim.js';
 import { Exchanger, type RunChange } from './exchanger.js';
+import { completionStates, stillRunning } from './held.js';
+import { notifyOnCommit } from './postgres.js';
 import * as reads from './reads.js';
 import { BoundedCache } from './bounded-cache.js';
 import * as schedules from './schedules.js';
 import { JobSession } from './session.js';
+import { SizeEstimates } from './sizes.js';
 import { schemaOf, stateOf, qualify } from './tables.js';
 import { advanceSerials } from './tokens.js';
 import { planSweep, sweep, compactQueue, type SweepRule } from './maintenance.js';
@@ -56,9 +59,10 @@ export class SqlEngine implements InternalEngine {
   readonly #compactions = new Map<string, Promise<unknown>>();
   /** The number of unfinished jobs in each queue at its last compaction. */
   readonly #sizes = new BoundedCache<number>();
+  readonly #estimates: SizeEstimates;
   #closing: Promise<void> | undefined;
 
-  constructor(connections: Connections, prefix: string) {
+  constructor(connections: Connections, prefix: string, pollMs?: number) {
     const { database, listen } = connections;
     const { dialect } = database;
     this.name = dialect;
@@ -80,7 +84,8 @@ export class SqlEngine implements InternalEngine {
     });
     this.#connections = connections;
     this.#isPostgres = dialect === 'postgres';
-    this.#notifier = new WakeNotifier(connections, prefix);
+    this.#notifier = new WakeNotifier(connections, prefix, pollMs);
+    this.#estimates = new SizeEstimates(database.clock);
     this.#exchanger = new Exchanger(this.access, this.#runChange);
   }
 
@@ -102,18 +107,14 @@ export class SqlEngine implements InternalEngine {
       this.#wakeLocalWorkers(jobs);
       return added;
     }
-    const added = await this.access.inUserTransaction(
-      query,
-      signal,
-      this.#addOperation(jobs, { inUserTransaction: true }),
-    );
+    const added = await this.#inUserTransaction(query, signal, this.#addOperation(jobs));
     afterCommit(query, () => this.#wakeLocalWorkers(jobs));
     return added;
   }
 
-  #addOperation(jobs: readonly Engine.NewJob[], { inUserTransaction = false } = {}): Work<readonly boolean[]> {
+  #addOperation(jobs: readonly Engine.NewJob[]): Work<readonly boolean[]> {
     const onNeedsCompaction = (queue: string): void => void this.#compactOnce(queue);
-    return (session) => add(session, jobs, { inUserTransaction, lastSizes: this.#sizes, onNeedsCompaction });
+    return (session) => add(session, jobs, { estimates: this.#estimates, lastSizes: this.#sizes, onNeedsCompaction });
   }
 
   /** Wakes the local workers. The insert statement has already notified other processes. */
@@ -144,13 +145,86 @@ export class SqlEngine implements InternalEngine {
     jobs: readonly Engine.UpsertedJob[],
     { signal }: CallOptions = {},
   ): EngineResult<'add'> {
-    const added = await this.access.inUserTransaction(query, signal, async (session) => {
-      const answers = await this.#addOperation(jobs.map(withMergeRule), { inUserTransaction: true })(session);
+    const added = await this.#inUserTransaction(query, signal, async (session) => {
+      const answers = await this.#addOperation(jobs.map(withMergeRule))(session);
       await requestMerges(session, jobs);
       return answers;
     });
     afterCommit(query, () => this.#wakeLocalWorkers(jobs));
     return added;
+  }
+
+  cancelIn(
+    query: DriverQuery,
+    queue: string,
+    ids: readonly string[],
+    mode: Engine.CancelMode,
+    { signal }: CallOptions = {},
+  ): EngineResult<'cancelIn'> {
+    const messages = [`ready ${queue}`, `finished ${queue}`, `cancelled ${queue}`];
+    return this.#changeIn(query, signal, messages, (session) => cancel(session, queue, ids, mode));
+  }
+
+  async completeIn(
+    query: DriverQuery,
+    queue: string,
+    settlement: Engine.Settlement,
+    { signal }: CallOptions = {},
+  ): EngineResult<'completeIn'> {
+    const messages = [`ready ${queue}`, `finished ${queue}`];
+    return (await this.#changeIn(query, signal, messages, (session) => complete(session, queue, settlement)))[0]!;
+  }
+
+  async freeIdsIn(
+    query: DriverQuery,
+    queue: string,
+    ids: readonly string[],
+    minAgeMs: number,
+    { signal }: CallOptions = {},
+  ): EngineResult<'freeIdsIn'> {
+    const paths = ids.map((id) => qualify(queue, id));
+    await this.#inUserTransaction(query, signal, async (session) => {
+      // Only another connection can see past an old snapshot without a lock. The pool may have none to spare.
+      const wait = { clock: this.access.database.clock, timeoutMs: BACKGROUND_MS, signal };
+      const states = session.hasOldSnapshot ? await waitAtMost(wait, this.states(queue, ids).catch(ignore)) : [];
+      const alsoDone = paths.filter((_, index) => states?.[index] === 'done');
+      await deleteIfDone(session, paths, alsoDone, minAgeMs);
+    });
+  }
+
+  #inUserTransaction<Result>(query: DriverQuery, signal: AbortSignal | undefined, work: Work<Result>): Promise<Result> {
+    return this.access.inUserTransaction(query, signal, (session) =>
+      work(Object.assign(session, { inUserTransaction: true })),
+    );
+  }
+
+  /** Ends jobs in the user's transaction. Its commit announces `messages`, and wakes the workers of their parents. */
+  #changeIn<Answer>(
+    query: DriverQuery,
+    signal: AbortSignal | undefined,
+    messages: readonly string[],
+    work: Work<ChangeResult<Answer>>,
+  ): Promise<readonly Answer[]> {
+    return this.#inUserTransaction(query, signal, async (session) => {
+      const { answers, parentQueues } = await work(session);
+      const all = [...messages, ...Array.from(parentQueues, (queue) => `ready ${queue}`)];
+      if (statementsOf(query) !== undefined) afterCommit(query, () => this.#notifier.announce(...all));
+      else if (this.#isPostgres) await notifyOnCommit(session, all);
+      return answers;
+    });
+  }
+
+  completionStates(
+    queue: string,
+    jobs: readonly HeldJob[],
+    { signal }: CallOptions = {},
+  ): EngineResult<'completionStates'> {
+    const run = this.#isPostgres ? 'autocommit' : 'transaction';
+    return this.access[run](signal, (session) => completionStates(session, queue, jobs));
+  }
+
+  stillRunning(queue: string, jobs: readonly HeldJob[], { signal }: CallOptions = {}): EngineResult<'stillRunning'> {
+    return this.access.read(signal, (session) => stillRunning(session, queue, jobs));
   }
 
   async claim(queue: string, claim: Engine.Claim, options?: CallOptions): EngineResult<'claim'> {

@@ -27,7 +27,7 @@ export class SqlJobs extends Jobs {
   /** @internal */
   constructor(connections: Connections, options: Omit<SqlJobsOptions, 'database'>) {
     super(
-      new SqlEngine(connections, checkTable('prefix', options.prefix ?? 'quorate_jobs')),
+      new SqlEngine(connections, checkTable('prefix', options.prefix ?? 'quorate_jobs'), options.pollMs),
       pickOptions(options, LINK_KEYS),
     );
   }

@@ -49,9 +49,10 @@ export async function leaveTombstones(
   entries: readonly JobEntry[],
   condition = NOTHING,
 ): Promise<void> {
+  const latest = session.lock(session.hasOldSnapshot ? 'wait' : undefined);
   const rows = await session.runBatched(
     entries.map(({ seq }) => seq),
-    (batch) => tombstones(session, sql`${session.from('jobs', 'seq', batch)} ${condition}`),
+    (batch) => sql`${tombstones(session, sql`${session.from('jobs', 'seq', batch)} ${condition}`)} ${latest}`,
   );
   const columnsOf = ({ line, queue, full_at }: Row) => ({
     line: textOf(line),

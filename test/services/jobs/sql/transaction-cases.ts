@@ -1,0 +1,235 @@
+/** Calls in the user's transaction follow the same rules as those outside. */
+import { expect, it, onTestFinished } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import type { Job, QueueOptions } from '../../../../src/entries/jobs.js';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
+import type { Query } from '../../../../src/entries/sql.js';
+import type { InternalEngine } from '../../../../src/services/jobs/engine-parts.js';
+import { budget } from '../../../support/budget.js';
+import { until } from '../../../support/until.js';
+import type { DatabaseFixture } from '../../transaction/databases.js';
+import { compareWithModel } from '../model-comparison.js';
+
+let names = 0;
+
+export function transactionCases(here: DatabaseFixture): void {
+  const isServer = here.dialect !== 'sqlite';
+
+  async function setUp(options: QueueOptions = {}) {
+    const name = `orders${names++}`;
+    const errors: unknown[] = [];
+    const jobs = sqlJobs({ database: here.database, pollMs: 20, onError: (error) => void errors.push(error) });
+    onTestFinished(() => jobs.close());
+    await jobs.createTables();
+    await here.database.connection((query) => query(`CREATE TABLE ${name} (attempt int)`));
+    const read = (query: Query) => query(`SELECT attempt FROM ${name}`);
+    const queue = jobs.queue<string, string>(name, { backoffMs: 0, ...options });
+    /** Runs a transaction that has already read something. */
+    const transact = <Result>(work: (query: Query) => Promise<Result>) =>
+      here.database.transaction(async (query) => (await read(query), work(query)));
+    const complete = async (job: Job, query: Query): Promise<void> => {
+      await query(`INSERT INTO ${name} VALUES (${job.attempt})`);
+      await queue.complete(job, { query, result: `attempt ${job.attempt}` });
+    };
+    const written = async () => (await here.database.connection(read)).map((row) => row['attempt']);
+    return { jobs, queue, errors, transact, complete, written };
+  }
+
+  it('counts a completed job as done, even if its handler throws after the commit', async () => {
+    const { queue, errors, transact, complete, written } = await setUp();
+    const worker = queue.work(async (job) => {
+      await transact((query) => complete(job, query));
+      throw new Error('after the commit');
+    });
+    expect(await queue.result((await queue.add('')).id)).toBe('attempt 1');
+    await worker.close();
+    expect(worker.status()).toMatchObject({ done: 1, retried: 0, lost: 0 });
+    expect(await queue.counts()).toMatchObject({ done: 1, waiting: 0, running: 0 });
+    expect(errors).toMatchObject([{ message: 'after the commit' }]);
+    expect(await written()).toEqual([1]);
+  });
+
+  it('retries a job whose completion was rolled back, also to a savepoint', async () => {
+    const { queue, transact, complete, written } = await setUp();
+    const worker = queue.work(async (job) => {
+      await transact(async (query) => {
+        await query('SAVEPOINT early');
+        await complete(job, query);
+        if (job.attempt === 1) throw new Error('rolled back');
+        if (job.attempt === 2) await query('ROLLBACK TO SAVEPOINT early');
+      });
+      if (job.attempt === 2) await job.checkpoint('still running').then(() => Promise.reject(new Error('failed')));
+      return 'ignored';
+    });
+    await queue.add('', { id: 'a' });
+    expect(await queue.result('a')).toBe('attempt 3');
+    await worker.close();
+    expect(worker.status()).toMatchObject({ done: 1, retried: 2, lost: 0 });
+    expect(await written()).toEqual([3]);
+  });
+
+  it.each([
+    ['taken over', 'lease-lost'],
+    ['completed', 'lease-lost'],
+    ['cancelled', 'cancelled'],
+  ])('rolls back the completion of a job that was %s', async (change, code) => {
+    const { jobs, queue, transact, complete, written } = await setUp();
+    const refusal = deferred<unknown>();
+    queue.work(async (job) => {
+      if (change === 'cancelled') await queue.cancel(job.id);
+      else if (change === 'completed') await transact((query) => queue.complete(job, { query }));
+      else {
+        await here.database.connection((query) =>
+          query(`UPDATE quorate_jobs_jobs SET moment = 0 WHERE path = '${queue.name}/a'`),
+        );
+        await jobs.engine.claim(queue.name, { id: 'other', isRepeat: false, maxJobs: 1, ttlMs: 60_000, limits: {} });
+      }
+      refusal.resolve(await transact((query) => complete(job, query)).catch((error: unknown) => error));
+      return '';
+    });
+    await queue.add('', { id: 'a' });
+    expect(await refusal.promise).toMatchObject({ code });
+    expect(await written()).toEqual([]);
+  });
+
+  it('starts the next job of the key and the parent after a completion, with a wrapped query', async () => {
+    const { queue, transact, complete } = await setUp({ maxJobs: 3 });
+    const started: string[] = [];
+    queue.work(
+      async (job) => {
+        started.push(job.input);
+        if (job.input === 'parent') return JSON.stringify(await job.children());
+        await transact((query) => complete(job, (text, values) => query(text, values)));
+        return 'ignored';
+      },
+      { concurrency: 3 },
+    );
+    const children = ['first', 'second'].map((input) => queue.child(input, { key: 'ann' }));
+    const result = await queue.result((await queue.add('parent', { children })).id);
+    expect(JSON.parse(result)).toMatchObject([{ value: 'attempt 1' }, { value: 'attempt 1' }]);
+    expect(started).toEqual(['first', 'second', 'parent']);
+    expect(await queue.addMany([{ input: '' }, { input: '' }, { input: '' }])).toHaveLength(3);
+  });
+
+  it('lets a handler complete its job and add the same id again, if no done jobs are kept', async () => {
+    const { queue, errors, transact, complete, written } = await setUp({ keep: { done: { maxCount: 0 } } });
+    const worker = queue.work(async (job) => {
+      await transact(async (query) => {
+        await complete(job, query);
+        if (job.input === 'first') await queue.add('second', { id: job.id, query });
+      });
+      return '';
+    });
+    await queue.add('first', { id: 'a' });
+    await until(async () => worker.status().done + worker.status().lost === 2);
+    expect([await written(), errors]).toEqual([[1, 1], []]);
+  });
+
+  it.runIf(isServer)('serves other jobs while a completion is not yet committed', async () => {
+    const { queue, errors, transact, complete } = await setUp();
+    const handler = async (job: Job<string>): Promise<string> => {
+      if (job.input === 'quick') return '';
+      await transact(async (query) => {
+        await complete(job, query);
+        job.progress('sends a renewal');
+        await queue.result((await queue.add('quick')).id);
+      });
+      return '';
+    };
+    queue.work(handler, { concurrency: 2 });
+    expect(await queue.result((await queue.add('slow')).id)).toBe('attempt 1');
+    expect(errors).toEqual([]);
+  });
+
+  it.each(['remove', 'cancel'] as const)('applies `%s` only if the transaction commits', async (method) => {
+    const { queue, transact } = await setUp();
+    await queue.addMany(['a', 'b'].map((id) => ({ id, input: id, key: 'ann' })));
+    const change = (query: Query) => queue[method](['a', 'missing'], { query });
+    await expect(transact((query) => change(query).then(() => Promise.reject(new Error('no'))))).rejects.toThrow('no');
+    expect((await queue.get('a'))?.state).toBe('waiting');
+    expect(await transact(change)).toBe(1);
+    queue.work(({ input }) => input);
+    expect(await queue.result('b')).toBe('b');
+    expect((await queue.get('a'))?.state).toBe(method === 'cancel' ? 'dead' : undefined);
+  });
+
+  it('refuses to remove a running job with a key, and aborts it after a committed `cancel`', async () => {
+    const { queue, transact } = await setUp();
+    const started = deferred();
+    queue.work(({ signal }) => new Promise((_, reject) => ((signal.onabort = reject), started.resolve())));
+    await queue.add('', { id: 'a', key: 'ann' });
+    await started.promise;
+    await expect(transact((query) => queue.remove('a', { query }))).rejects.toMatchObject({ code: 'conflict' });
+    expect(await transact((query) => queue.cancel('a', { query }))).toBe(1);
+    await expect(queue.result('a')).rejects.toMatchObject({ cause: { code: 'cancelled' } });
+  });
+
+  it.runIf(isServer)('frees the id of a job that has finished since the first read', async () => {
+    const { queue, transact } = await setUp({ keep: { done: { maxCount: 0 } } });
+    await queue.add('', { id: 'a' });
+    const { isNew } = await transact(async (query) => {
+      const worker = queue.work(() => '');
+      await until(async () => worker.status().done === 1);
+      await worker.close();
+      return queue.add('', { id: 'a', query });
+    });
+    expect(isNew).toBe(true);
+  });
+
+  it('keeps `maxJobs` in a long loop of adds', async () => {
+    const { queue, transact } = await setUp({ maxJobs: 130 });
+    let count = 0;
+    const loop = transact(async (query) => {
+      for (; count < 200; count++) await queue.add('', { query });
+    });
+    await expect(loop).rejects.toMatchObject({ code: 'queue-full' });
+    expect(count).toBe(130);
+  });
+
+  it('matches the model, with calls in transactions that began several calls earlier', async () => {
+    const { jobs } = await setUp();
+    await compareWithModel(inOldTransactions(jobs.engine, here), budget(isServer ? 5 : 2, 200), `t${names}-`);
+  });
+}
+
+/**
+ * Wraps an engine so that adds, removals and completions run in transactions. On a server, each transaction has made
+ * its first read before the calls that precede it.
+ */
+function inOldTransactions(engine: InternalEngine, { database, dialect }: DatabaseFixture): InternalEngine {
+  type Work = (query: Query) => Promise<unknown>;
+  const prepare = async () => {
+    const [hasRead, work] = [deferred(), deferred<Work>()];
+    const ended = database.transaction(async (query) => {
+      await query('SELECT count(*) FROM quorate_jobs_jobs');
+      hasRead.resolve();
+      return (await work.promise)(query);
+    });
+    await hasRead.promise;
+    return (given: Work) => (work.resolve(given), ended);
+  };
+  const prepared = dialect === 'sqlite' ? [] : [prepare(), prepare(), prepare()];
+  onTestFinished(async () => void (await Promise.all(prepared.map(async (run) => (await run)(async () => {})))));
+  const transact = async (work: Work): Promise<never> => {
+    if (dialect !== 'sqlite') prepared.push(prepare());
+    await Promise.all(prepared);
+    return (await (prepared.shift() ?? prepare()))(work) as Promise<never>;
+  };
+  const overrides: Partial<InternalEngine> = {
+    add: (jobs) => transact((query) => engine.add(jobs, { query })),
+    async remove(queue, ids) {
+      const job = await engine.get(queue, ids[0]!);
+      if (job?.state === 'running' && job.key !== null) return engine.remove(queue, ids);
+      return transact((query) => engine.cancelIn!(query, queue, ids, 'removed'));
+    },
+    async settle(queue, settlements) {
+      const [first] = settlements;
+      if (first?.type !== 'done' || (await engine.get(queue, first.id))?.state !== 'running')
+        return engine.settle(queue, settlements);
+      return [await transact((query) => engine.completeIn!(query, queue, first))];
+    },
+  };
+  return new Proxy(engine, {
+    get: (_, name: 'add') => overrides[name] ?? (engine[name] as () => unknown).bind(engine),
+  });
+}
