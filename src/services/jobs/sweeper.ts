@@ -73,6 +73,8 @@ class CountCheck {
   }
 }
 
+const createCountChecks = () => ({ done: new CountCheck(), dead: new CountCheck() });
+
 /** Removes the finished jobs of a queue by age and count, until its signal aborts. */
 export class Sweeper {
   readonly #link: JobsLink;
@@ -81,7 +83,7 @@ export class Sweeper {
   readonly #signal: AbortSignal;
   readonly #idle: WakeablePause;
   readonly #reporting: ReportOptions;
-  readonly #countChecks = { done: new CountCheck(), dead: new CountCheck() };
+  #countChecks = createCountChecks();
   /** The limit of `keep.done` that the user has left out, until its effect is reported. */
   #omittedLimit: keyof Retention | undefined;
   #nextDeadSweepAt = -Infinity;
@@ -110,7 +112,10 @@ export class Sweeper {
     for (;;) {
       await sleepInBackground(this.#link.clock, BUSY_INTERVAL_MS, signal);
       if (signal.aborted) return;
-      await this.#sweep().catch((error: unknown) => signal.aborted || this.#report(error));
+      await this.#sweep().catch((error: unknown) => {
+        this.#countChecks = createCountChecks(); // the next sweep repeats the checks
+        if (!signal.aborted) this.#report(error);
+      });
       await this.#idle.wait(Math.min(IDLE_INTERVAL_MS, done.maxAgeMs, dead.maxAgeMs), signal);
     }
   }

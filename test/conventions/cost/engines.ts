@@ -1,4 +1,4 @@
-/** The engines of stores and streams, each on a private server with a meter. */
+/** The engines of stores, streams and jobs, each on a private server with a meter. */
 import { connect } from 'node:net';
 import kafkajs from 'kafkajs';
 import Sqlite from 'libsql';
@@ -14,6 +14,10 @@ import { connectRedis } from '../../../src/entries/coordination/redis.js';
 import { sqlStore } from '../../../src/entries/coordination/sql.js';
 import { connectZooKeeper } from '../../../src/entries/coordination/zookeeper.js';
 import type { Clock } from '../../../src/entries/core.js';
+import type { Jobs, JobsOptions } from '../../../src/entries/jobs.js';
+import { openJobsClient, openJobsReplica } from '../../../src/entries/jobs/embedded.js';
+import { connectRedisJobs } from '../../../src/entries/jobs/redis.js';
+import { connectPostgresJobs, sqlJobs } from '../../../src/entries/jobs/sql.js';
 import { mysqlDatabase, postgresDatabase, sqliteDatabase, type Database } from '../../../src/entries/sql.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import type { Streams } from '../../../src/entries/stream.js';
@@ -38,6 +42,7 @@ export interface MeteredEngine {
   readonly meter: cost.Meter;
   store?(options: Options & { readonly callTimeoutMs: number }): CoordinationStore | Promise<CoordinationStore>;
   streams?(options: Options & { readonly timeoutMs: number }): Streams | Promise<Streams>;
+  jobs?(options: JobsOptions): Jobs | Promise<Jobs>;
   /** Opens a snapshot, as a backup does. Resolves with a function that ends it. */
   holdSnapshot?(): Promise<() => Promise<unknown>>;
   /** Removes dead rows. Autovacuum is off, since the meter would count its work at random times. */
@@ -57,7 +62,8 @@ function spyOn<Target extends object>(target: Target, method: keyof Target, obse
   return Object.assign(target, { [method]: (...args: unknown[]) => (observe(), original(...args)) });
 }
 
-const onDatabase = (database: Database): Pick<MeteredEngine, 'store' | 'streams'> => ({
+const onDatabase = (database: Database): Pick<MeteredEngine, 'store' | 'streams' | 'jobs'> => ({
+  jobs: (options) => sqlJobs({ ...options, database }),
   store: (options) => sqlStore({ ...options, database }),
   streams: (options) => sqlStreams({ ...options, database }),
 });
@@ -72,6 +78,7 @@ export async function postgres(through: 'url' | 'pooler' | 'pool' | 'sql'): Prom
     meter: server.meter,
     store: (options) => connectPostgres({ ...options, ...(through === 'pool' ? { database } : { url }) }),
     ...(through !== 'pool' && { streams: (options) => connectPostgresStreams({ ...options, url }) }),
+    jobs: (options) => connectPostgresJobs({ ...options, url }),
     ...(through === 'sql' && onDatabase(database)),
     vacuum: () => administer(server.port, 'VACUUM'),
     async holdSnapshot() {
@@ -112,6 +119,7 @@ export async function redis(): Promise<MeteredEngine> {
   return {
     ...server,
     store: (options) => connectRedis({ ...options, url }),
+    jobs: (options) => connectRedisJobs({ ...options, url }),
     streams: (options) => connectRedisStreams({ ...options, url }),
   };
 }
@@ -156,7 +164,7 @@ export async function kafka(): Promise<MeteredEngine> {
   return { meter, streams: (options) => kafkaStreams({ ...options, kafka: client }), stop: () => mock.stop() };
 }
 
-/** One member for the store and one for the streams. Counts their clients' messages, and reads of segment files. */
+/** One member each for the store, streams and jobs. Counts their clients' messages, and reads of segment files. */
 export async function embedded(): Promise<MeteredEngine> {
   const { counts, meter } = clientMeter();
   const network = new MemoryNetwork();
@@ -167,7 +175,11 @@ export async function embedded(): Promise<MeteredEngine> {
     log: () => {},
   });
   const files = spyOn(memorySegmentFiles(), 'read', () => counts.reads++);
-  const members = [await openStoreReplica(member('store')), await openStreamsReplica({ ...member('streams'), files })];
+  const members = [
+    await openStoreReplica(member('store')),
+    await openStreamsReplica({ ...member('streams'), files }),
+    await openJobsReplica(member('jobs')),
+  ];
   let clients = 0;
   const transport = () => {
     const inner = network.transport(`client-${clients++}`);
@@ -179,6 +191,7 @@ export async function embedded(): Promise<MeteredEngine> {
   return {
     meter,
     store: (options) => openStoreClient({ ...options, transport: transport(), members: ['store'] }),
+    jobs: (options) => openJobsClient({ ...options, transport: transport(), members: ['jobs'] }),
     streams: (options) => openStreamsClient({ ...options, transport: transport(), members: ['streams'] }),
     stop: () => Promise.all(members.map((each) => each.close())),
   };

@@ -18,6 +18,9 @@ import { isoOf, timingOf } from './timing.js';
 /** The most due schedules that are advanced at once. */
 const BATCH_SIZE = 32;
 
+/** The backoff of a worker while another one keeps advancing the due schedules first. */
+const RACE_BACK_OFF = { backoffMs: 100, maxBackoffMs: 1000 };
+
 /** A temporary error is reported only after this many consecutive failures. */
 const REPORT_AFTER_FAILURES = 20;
 
@@ -41,6 +44,7 @@ export class ScheduleDispatcher {
   #isStandby = false;
   /** Starts at 1 and doubles while this worker wins every race, since all workers read the same due schedules. */
   #batchSize = 1;
+  #lostRaces = 0;
   readonly #stalledClock = new StalledClockGuard();
 
   constructor(link: JobsLink, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
@@ -76,7 +80,7 @@ export class ScheduleDispatcher {
 
   /** Advances a batch of due schedules, and returns the time until the next poll. */
   async #dispatch(): Promise<number> {
-    const { engine, random } = this.#link;
+    const { clock, engine, random } = this.#link;
     const { now, schedules, nextAt } = await this.#link.attempt(this.#signal, (signal) =>
       engine.dueSchedules!(this.#rules.name, this.#batchSize, { signal }),
     );
@@ -84,7 +88,12 @@ export class ScheduleDispatcher {
     if (schedules.length > 0) {
       const advanced = await Promise.all(schedules.map((stored) => this.#advance(stored, now)));
       this.#isStandby = advanced.includes(false);
+      this.#lostRaces = this.#isStandby ? this.#lostRaces + 1 : 0;
+      // A wake-up must not end this backoff, since each change by the winner causes one.
+      if (this.#isStandby)
+        await sleepInBackground(clock, backOffMs(RACE_BACK_OFF, this.#lostRaces, random), this.#signal);
     } else {
+      this.#lostRaces = 0;
       waitMs = Math.max((nextAt ?? Infinity) - now, this.#stalledClock.minWaitMs(now));
     }
     const isWinning = !this.#isStandby && schedules.length > 0;

@@ -26,7 +26,9 @@ interface Addition {
 }
 
 interface AddContext {
-  readonly estimates: SizeEstimates;
+  /** Whether the transaction is the user's. */
+  readonly inUserTransaction: boolean;
+  readonly estimates?: SizeEstimates;
   /**
    * Cached job counts per queue, from the last compaction of the `sizes` table. Serializable transactions use these,
    * because reading the table would cause serialization failures.
@@ -67,13 +69,13 @@ export async function add(
 async function addInOneStatement(
   session: JobSession,
   additions: readonly Addition[],
-  { estimates, onNeedsCompaction }: AddContext,
+  { inUserTransaction, estimates, onNeedsCompaction }: AddContext,
 ) {
   const { queue, maxJobs } = additions[0]!.job;
   const isSimple = ({ job }: Addition): boolean =>
     job.queue === queue && job.maxJobs === maxJobs && job.runAt === 0 && job.children === null && !job.history;
-  if (session.dialect !== 'postgres' || session.inUserTransaction || !additions.every(isSimple)) return undefined;
-  estimates.forget(queue);
+  if (session.dialect !== 'postgres' || inUserTransaction || !additions.every(isSimple)) return undefined;
+  estimates?.forget(queue);
   const rows = additions.map((addition) => rowOf(addition, 0));
   const maxSize = Math.min(maxJobs, Number.MAX_SAFE_INTEGER) - rows.length;
   const { paths, size, sizeRows } = await insertWithinLimit(session, queue, rows, maxSize);
@@ -91,7 +93,7 @@ async function addInSteps(session: JobSession, all: readonly Addition[], context
   }
   const overflow = firstOverLimit(additions, sizes)?.job;
   if (overflow !== undefined) throw queueFull(overflow.queue, overflow.maxJobs);
-  const inserted = await insert(session, additions, now);
+  const inserted = await insert(session, additions, now, context);
   await linkChildren(session, additions, inserted);
   return inserted;
 }
@@ -124,7 +126,7 @@ async function readSizes(session: JobSession, additions: readonly Addition[], co
   let now = 0;
   for (const [queue, maxJobs] of new Map(additions.map(({ job }) => [job.queue, job.maxJobs]))) {
     const count = additions.filter(({ job }) => job.queue === queue).length;
-    const estimate = session.inUserTransaction ? context.estimates.take(queue, count, maxJobs) : undefined;
+    const estimate = context.inUserTransaction ? context.estimates?.take(queue, count, maxJobs) : undefined;
     const found =
       estimate === undefined
         ? await readSize(session, queue, count, context)
@@ -137,7 +139,7 @@ async function readSizes(session: JobSession, additions: readonly Addition[], co
 
 /** Reads the server's time and a queue's size, before `count` jobs are added. */
 async function readSize(session: JobSession, queue: string, count: number, context: AddContext) {
-  const { dialect, inUserTransaction } = session;
+  const [{ dialect }, { inUserTransaction }] = [session, context];
   // Two serializable transactions that both read and insert sizes would abort each other.
   const isSerializable = raw(
     dialect === 'postgres' && inUserTransaction ? "current_setting('transaction_isolation') = 'serializable'" : '1 = 0',
@@ -147,11 +149,11 @@ async function readSize(session: JobSession, queue: string, count: number, conte
       FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue} AND NOT (${isSerializable})`;
   const sizeRows = numberOrNull(row!['parts']);
   const size = sizeRows === null ? (context.lastSizes.get(queue) ?? 0) : Number(row!['size']);
-  context.estimates.forget(queue);
+  context.estimates?.forget(queue);
   if (sizeRows === null || sizeRows > MAX_SIZE_ROWS) context.onNeedsCompaction(queue);
   if (inUserTransaction && sizeRows !== null && sizeRows > MAX_SIZE_ROWS) {
     if (dialect === 'sqlite') await mergeSizes(session, queue);
-    else context.estimates.record(queue, size + count, sizeRows);
+    else context.estimates?.record(queue, size + count, sizeRows);
   }
   return { now: Number(row!['now']), size };
 }
@@ -202,11 +204,16 @@ function rowOf({ job, path, parent }: Addition, now: number): Columns {
 }
 
 /** Inserts jobs with their wake-up rows and size deltas, and returns the paths of the new jobs. */
-async function insert(session: JobSession, additions: readonly Addition[], now: number) {
+async function insert(
+  session: JobSession,
+  additions: readonly Addition[],
+  now: number,
+  { inUserTransaction }: AddContext,
+) {
   if (additions.length === 0) return new Set<string>();
   const rows = additions.map((addition) => rowOf(addition, now));
   if (session.dialect === 'postgres')
-    return new Set((await insertInPostgres(session, rows)).map((row) => textOf(row['path'])));
+    return new Set((await insertInPostgres(session, rows, inUserTransaction)).map((row) => textOf(row['path'])));
   const inserted = session.dialect === 'mysql' ? await reserveIds(session, rows) : rows;
   await session.insert('jobs', inserted);
   // One wake-up row per key, with the priority of its first job: only that job can start.

@@ -38,8 +38,11 @@ const SET_LOCK_TIMEOUT = raw("WHERE (SELECT set_config('lock_timeout', '500', tr
  * Inserts jobs with their wake-up rows and size deltas, and returns the `path` of each new job. Workers are notified on
  * commit.
  */
-export function insertInPostgres(session: JobSession, rows: readonly Columns[]): Promise<readonly Row[]> {
-  const { inUserTransaction } = session;
+export function insertInPostgres(
+  session: JobSession,
+  rows: readonly Columns[],
+  inUserTransaction: boolean,
+): Promise<readonly Row[]> {
   const { typed, names } = 'attempts' in rows[0]! ? COLUMNS.moved : COLUMNS.added;
   const source = sql`SELECT * FROM ${recordsOf(rows, typed)} ${inUserTransaction ? NOTHING : SET_LOCK_TIMEOUT}`;
   return session.run`WITH ${insertCtes(session, names, source)} SELECT path FROM added ${inUserTransaction ? NOTHING : PREPARED}`;

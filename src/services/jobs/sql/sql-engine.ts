@@ -114,7 +114,8 @@ export class SqlEngine implements InternalEngine {
 
   #addOperation(jobs: readonly Engine.NewJob[]): Work<readonly boolean[]> {
     const onNeedsCompaction = (queue: string): void => void this.#compactOnce(queue);
-    return (session) => add(session, jobs, { estimates: this.#estimates, lastSizes: this.#sizes, onNeedsCompaction });
+    const context = { estimates: this.#estimates, lastSizes: this.#sizes, onNeedsCompaction };
+    return (session) => add(session, jobs, { ...context, inUserTransaction: session.inUserTransaction });
   }
 
   /** Wakes the local workers. The insert statement has already notified other processes. */
