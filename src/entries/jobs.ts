@@ -7,10 +7,11 @@
 export { Jobs } from '../services/jobs/jobs.js';
 export type { LinkOptions } from '../services/engine-client/link.js';
 export type { JobsOptions } from '../services/jobs/link.js';
-export type { AddedJob, ListJobsOptions, Queue, SendOptions } from '../services/jobs/queue.js';
+export type { ListJobsOptions, Queue, SendOptions } from '../services/jobs/queue.js';
 export type { QueueOptions, Retention } from '../services/jobs/rules.js';
 export type { QueueHealth, WaitReason } from '../services/jobs/health.js';
 export type { JobDraft, JobOptions, WithIsoTime } from '../services/jobs/draft.js';
+export type { AddedJob } from '../services/jobs/added-job.js';
 export type { ChangeJobsOptions, CompleteJobOptions } from '../services/jobs/in-transaction.js';
 export type { Job, WorkerJob } from '../services/jobs/run.js';
 export type { Worker } from '../services/jobs/worker.js';

@@ -6,6 +6,7 @@ import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
+import { toAddedJob, type AddedJob } from './added-job.js';
 import type { Adder } from './adder.js';
 import { batchesOf, countChanged } from './batches.js';
 import { clearJobs } from './clear.js';
@@ -71,19 +72,6 @@ export interface SendOptions extends CallOptions {
    * @defaultValue no limit
    */
   readonly maxDelayMs?: number | undefined;
-}
-
-/** The result of `add` for one job. */
-export interface AddedJob {
-  readonly id: string;
-  /**
-   * `false` if the queue already had a job with the given id; that job is unchanged. Also `false` if this call added
-   * the job but had to retry because the response was lost. With `ifWaiting`: `false` if a waiting job was replaced or
-   * kept, and `id` is then the id of that job.
-   */
-  readonly isNew: boolean;
-  /** For a new parent: its descendants, each before its own children. The property is not enumerable. */
-  readonly children?: readonly { readonly queue: string; readonly id: string }[];
 }
 
 /** Options of {@link Queue.list}. */
@@ -498,16 +486,4 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 function checkState(state: JobState): JobState {
   if (!STATES.includes(state)) throw new InvalidOptionError('state', state, 'waiting, running, done or dead');
   return state;
-}
-
-function toAddedJob({ job, hasOwnId }: JobDraft, answer: AddResults[number]): AddedJob {
-  if (typeof answer === 'string') return { id: answer, isNew: answer === job.id };
-  const added = { id: job.id, isNew: answer || !hasOwnId };
-  if (job.children === null || !added.isNew) return added;
-  // Not enumerable, because programs serialize this object and compare it with deep equality.
-  return Object.defineProperty(added, 'children', { value: descendantsOf(job) });
-}
-
-function descendantsOf({ children }: NewJob): NonNullable<AddedJob['children']> {
-  return children?.jobs.flatMap((child) => [{ queue: child.queue, id: child.id }, ...descendantsOf(child)]) ?? [];
 }

@@ -114,7 +114,7 @@ export async function complete(
   const [entry] = await lockJobs(session, queue, [id]);
   const answer = entry?.claim === claim && entry.stage === RUNNING && (entry.cancelMode ?? true);
   const ended: EndedJob[] =
-    answer === true ? [{ entry: entry!, state: 'done', columns: { progress, checkpoint, outcome } }] : [];
+    answer === true ? [{ entry, state: 'done', columns: { progress, checkpoint, outcome } }] : [];
   return { answers: [answer], parentQueues: await endJobs(session, queue, ended) };
 }
 
