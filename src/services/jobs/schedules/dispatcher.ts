@@ -42,7 +42,7 @@ export class ScheduleDispatcher {
    * slightly later.
    */
   #isStandby = false;
-  /** Starts at 1 and doubles while this worker wins every race, since all workers read the same due schedules. */
+  /** Starts at 1 and grows while this worker wins every race, since all workers read the same due schedules. */
   #batchSize = 1;
   #lostRaces = 0;
   readonly #stalledClock = new StalledClockGuard();
@@ -97,7 +97,7 @@ export class ScheduleDispatcher {
       waitMs = Math.max((nextAt ?? Infinity) - now, this.#stalledClock.minWaitMs(now));
     }
     const isWinning = !this.#isStandby && schedules.length > 0;
-    this.#batchSize = isWinning ? Math.min(2 * this.#batchSize, BATCH_SIZE) : 1;
+    this.#batchSize = isWinning ? Math.min(4 * this.#batchSize, BATCH_SIZE) : 1;
     return waitMs + (this.#isStandby ? backOffMs(STANDBY_DELAY, 1, random) : 0);
   }
 

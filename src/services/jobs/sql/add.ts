@@ -11,7 +11,7 @@ import { insertWithinLimit, insertInPostgres } from './postgres.js';
 import type { Parent } from './rows.js';
 import type { JobSession } from './session.js';
 import type { Columns } from '../../../io/sql/session.js';
-import { numberOrNull, raw, sql, textOf } from '../../../io/sql/template.js';
+import { numberOrNull, raw, textOf } from '../../../io/sql/template.js';
 import { adjustQueueSizes, mergeSizes, type SizeEstimates } from './sizes.js';
 import { BEHIND, DEAD, LATER, positionOf, RUNNING, STARTED, qualify } from './tables.js';
 import { movedToken } from './tokens.js';
@@ -109,15 +109,10 @@ function flatten(job: NewJob, parent: Parent | null, root: string): Addition[] {
   ];
 }
 
-/** Returns the paths that are taken. An old snapshot may still show a job that was removed. */
-async function findTaken(session: JobSession, paths: readonly string[]): Promise<Set<string>> {
-  const found = [...(await session.find(paths)).keys()];
-  if (!session.hasOldSnapshot) return new Set(found);
-  const rows = await session.runBatched(
-    found,
-    (batch) => sql`SELECT path ${session.from('ids', 'path', batch)} LOCK IN SHARE MODE`,
-  );
-  return new Set(rows.map((row) => textOf(row['path'])));
+/** Returns paths that are known to be taken. An old snapshot may still show a job that was removed. */
+async function findTaken(session: JobSession, paths: readonly string[]): Promise<ReadonlyMap<string, unknown>> {
+  const found = await session.find(paths);
+  return session.findCommitted === undefined || found.size === 0 ? found : session.findCommitted([...found.keys()]);
 }
 
 /** Reads the server's time, and the number of unfinished jobs in each queue. */

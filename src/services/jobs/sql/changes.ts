@@ -118,19 +118,11 @@ export async function complete(
   return { answers: [answer], parentQueues: await endJobs(session, queue, ended) };
 }
 
-/**
- * Deletes those of the jobs that have been done for `minAgeMs`. It locks no unfinished job, whose worker would wait.
- *
- * @param alsoDone - the paths of done jobs that the session's snapshot may not show
- */
-export async function deleteIfDone(
-  session: JobSession,
-  paths: readonly string[],
-  alsoDone: readonly string[],
-  minAgeMs: number,
-): Promise<void> {
-  const done = [...(await session.find(paths)).values()].filter(({ stage }) => stage === DONE).map(({ path }) => path);
-  const locked = [...(await session.find([...new Set([...done, ...alsoDone])], 'wait')).values()];
+/** Deletes those of the jobs that have been done for `minAgeMs`. It locks no unfinished job, whose worker would wait. */
+export async function deleteIfDone(session: JobSession, paths: readonly string[], minAgeMs: number): Promise<void> {
+  const found = [...(await session.find(paths)), ...((await session.findCommitted?.(paths)) ?? [])];
+  const done = new Set(found.flatMap(([path, { stage }]) => (stage === DONE ? path : [])));
+  const locked = [...(await session.find([...done], 'wait')).values()];
   if (locked.length === 0) return;
   const latest = minAgeMs === 0 ? Infinity : ((await session.time()) - minAgeMs) * 1000;
   const expired = locked.filter(({ stage, moment }) => stage === DONE && moment <= latest);

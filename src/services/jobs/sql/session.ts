@@ -13,6 +13,11 @@ const byPath = (entries: readonly JobEntry[]) => new Map(entries.map((entry) => 
 export class JobSession extends SqlSession<Table> {
   /** Whether the transaction is the user's, which may stay open for long, and may read from an old snapshot. */
   inUserTransaction = false;
+  /**
+   * With an old snapshot: finds jobs on another connection, which sees past the snapshot without taking a lock. It
+   * finds nothing if the pool has no connection to spare.
+   */
+  findCommitted: ((paths: readonly string[]) => Promise<ReadonlyMap<string, JobEntry>>) | undefined;
 
   /** Whether a read without a lock may miss committed changes that a write would see, as at MySQL's default level. */
   get hasOldSnapshot(): boolean {

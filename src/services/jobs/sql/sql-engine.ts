@@ -5,7 +5,7 @@
  */
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { waitAtMost } from '../../../base/waiting/index.js';
+import { waitAtMost, withTimeout } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isLockTimeout } from '../../../io/sql/errors.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
@@ -22,6 +22,7 @@ import { completionStates, stillRunning } from './held.js';
 import { notifyOnCommit } from './postgres.js';
 import * as reads from './reads.js';
 import { BoundedCache } from './bounded-cache.js';
+import type { JobEntry } from './rows.js';
 import * as schedules from './schedules.js';
 import { JobSession } from './session.js';
 import { SizeEstimates } from './sizes.js';
@@ -184,19 +185,21 @@ export class SqlEngine implements InternalEngine {
     { signal }: CallOptions = {},
   ): EngineResult<'freeIdsIn'> {
     const paths = ids.map((id) => qualify(queue, id));
-    await this.#inUserTransaction(query, signal, async (session) => {
-      // Only another connection can see past an old snapshot without a lock. The pool may have none to spare.
-      const wait = { clock: this.access.database.clock, timeoutMs: BACKGROUND_MS, signal };
-      const states = session.hasOldSnapshot ? await waitAtMost(wait, this.states(queue, ids).catch(ignore)) : [];
-      const alsoDone = paths.filter((_, index) => states?.[index] === 'done');
-      await deleteIfDone(session, paths, alsoDone, minAgeMs);
-    });
+    await this.#inUserTransaction(query, signal, (session) => deleteIfDone(session, paths, minAgeMs));
   }
 
   #inUserTransaction<Result>(query: DriverQuery, signal: AbortSignal | undefined, work: Work<Result>): Promise<Result> {
-    return this.access.inUserTransaction(query, signal, (session) =>
-      work(Object.assign(session, { inUserTransaction: true })),
-    );
+    return this.access.inUserTransaction(query, signal, (session) => {
+      session.inUserTransaction = true;
+      if (session.hasOldSnapshot) session.findCommitted = (paths) => this.#findCommitted(paths);
+      return work(session);
+    });
+  }
+
+  #findCommitted(paths: readonly string[]): Promise<ReadonlyMap<string, JobEntry>> {
+    const limit = { clock: this.access.database.clock, timeoutMs: BACKGROUND_MS, what: this.name };
+    const find = (signal: AbortSignal) => this.access.read(signal, (session) => session.find(paths));
+    return withTimeout(limit, find).catch(() => new Map<string, JobEntry>());
   }
 
   /** Ends jobs in the user's transaction. Its commit announces `messages`, and wakes the workers of their parents. */

@@ -176,6 +176,13 @@ export function transactionCases(here: DatabaseFixture): void {
     expect(isNew).toBe(true);
   });
 
+  it.runIf(isServer)('adds an id that was removed since the first read', async () => {
+    const { queue, transact } = await setUp();
+    await queue.add('old', { id: 'a' });
+    await transact((query) => queue.remove('a').then(() => queue.add('new', { id: 'a', query })));
+    expect((await queue.get('a'))?.input).toBe('new');
+  });
+
   it('keeps `maxJobs` in a long loop of adds', async () => {
     const { queue, transact } = await setUp({ maxJobs: 130 });
     let count = 0;
