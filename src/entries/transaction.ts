@@ -19,9 +19,12 @@ export type { CoordinatorOptions } from '../services/transaction/coordinator/opt
 export { saga } from '../services/transaction/coordinator/saga.js';
 export type {
   AnySaga,
+  ChildOptions,
   EventOptions,
   FunctionStepOptions,
+  ParentStep,
   Saga,
+  SagaBugOptions,
   SagaErrorKeys,
   SagaErrorOptions,
   SagaOptions,

@@ -36,6 +36,17 @@ export const TRACE = `${RUN} trace`;
 /** The name prefix of an operator's request to retry a running transaction. The current fencing token follows. */
 export const RETRY = `${MARK}retry `;
 
+/** The name prefix of all records about child sagas. */
+export const CHILD = `${MARK}child `;
+
+/** The name prefixes of the records which say that a step's child exists, was asked to abort, or has ended. */
+export const CHILD_STARTED = `${CHILD}s `;
+export const CHILD_STOPPED = `${CHILD}a `;
+export const CHILD_ENDED = `${CHILD}e `;
+
+/** The name prefix of the record that any child writes when it ends. The parent's current fencing token follows. */
+export const CHILD_WAKE = `${CHILD}w `;
+
 /** The name under which the transactions of a saga's version are stored, so that older code does not claim them. */
 export function storedName(name: string, version = 1): string {
   return version === 1 ? name : `${name}${MARK}v${version}`;

@@ -8,7 +8,7 @@ import { finishSteps, type FinishResult } from './finish.js';
 import type { SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { AnySaga } from './saga.js';
-import { GRACE_MS, hasTimeout, MAX_IN_MEMORY_WAIT_MS, type ExecutedStep } from './step.js';
+import { GRACE_MS, hasTimeout, type ExecutedStep } from './step.js';
 import { needsEarlyCancel } from './unfinished-steps.js';
 
 /** The parts of an `Execution` that compensations use. */
@@ -36,7 +36,6 @@ export class EarlyCompensations {
   readonly #settings: CoordinatorSettings;
   readonly #host: CompensationHost;
   readonly #compensations = new Map<ExecutedStep, Compensation>();
-  readonly #runningSince = new Map<ExecutedStep, number>();
   /** The number of leading steps that need no early compensation. A long saga skips them in later scans. */
   #settledCount = 0;
 
@@ -45,11 +44,6 @@ export class EarlyCompensations {
     this.#ledger = ledger;
     this.#settings = settings;
     this.#host = host;
-  }
-
-  /** Whether a compensation is slow, and so keeps the saga from being suspended. */
-  get isSlow(): boolean {
-    return [...this.#runningSince.values()].some((since) => this.#ledger.ageMs - since >= MAX_IN_MEMORY_WAIT_MS);
   }
 
   #stepsToCompensate(): ExecutedStep[] {
@@ -99,9 +93,7 @@ export class EarlyCompensations {
     const [ledger, { promise: result, resolve }] = [this.#ledger, deferred<FinishResult | undefined>()];
     const compensate = async (): Promise<void> => {
       await ledger.flush(); // once its failure is stored, the step cannot run again
-      this.#runningSince.set(step, ledger.ageMs);
       const finished = await this.#compensate(step, this.#host.signal);
-      this.#runningSince.delete(step);
       ledger.addMarkers(finished.done);
       resolve(finished);
     };
@@ -113,12 +105,12 @@ export class EarlyCompensations {
    * Handles a step that ignored its signal and succeeded after the saga had given up on it. Its compensation may already
    * have run and found nothing to undo.
    */
-  async onLateSuccess(step: ExecutedStep, gaveUpAfter: 'abort' | 'timeout'): Promise<void> {
+  async onLateSuccess(step: ExecutedStep, gaveUpAfter: 'abort' | 'timeout' | 'cancellation'): Promise<void> {
     const [{ steps }, { id }] = [this.#host, this.#ledger];
     const mayHaveRun = this.#compensations.has(step) || this.#host.hasEnded();
     if (step.branch.cancel === undefined || !mayHaveRun) return;
     const isRepeat = (other: ExecutedStep): boolean => other.name === step.name && other.cause !== step.cause;
-    const isRepeated = gaveUpAfter === 'timeout' && steps.slice(steps.indexOf(step) + 1).some(isRepeat);
+    const isRepeated = gaveUpAfter !== 'abort' && steps.slice(steps.indexOf(step) + 1).some(isRepeat);
     const [problem] = isRepeated
       ? ['it has been repeated since']
       : (await this.#compensate(step, new AbortController().signal, { isRepeat: true })).problems;

@@ -156,9 +156,11 @@ export class StepErrorCodec {
 
   /** Serializes an error whose class is in the option `errors`. */
   storeIfListed(error: unknown): SerializedStepError | undefined {
-    return isError(error) && this.#nearestDeclared(Object.getPrototypeOf(error) as object)
-      ? this.store(error)
-      : undefined;
+    return this.isListed(error) ? this.store(error) : undefined;
+  }
+
+  isListed(error: unknown): boolean {
+    return isError(error) && this.#nearestDeclared(Object.getPrototypeOf(error) as object) !== null;
   }
 
   #serialize(error: unknown, depth: number, { isTooLarge = false } = {}): SerializedStepError {

@@ -149,6 +149,7 @@ class AppendPlan {
     const isSelected = this.#history.listenedNames.includes(name);
     // A waiting `select` is woken for every event name, because a newer release of the saga may select more names.
     this.#isAwaited ||= this.#waits.some((wait) => wait.events !== undefined || wait.name === name);
+    this.#isAwaited ||= isSelected && this.#history.cancelsStep(name);
     const { queue, unread, wait } = this.#statusOf(name);
     const isExpected = isSelected || wait !== undefined;
     // Without an id, the answer depends on the events before it, so those must be stored first.

@@ -1,8 +1,12 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { asInterruption } from '../../../base/core/interruption.js';
+import { warnerOf } from '../../../base/core/report.js';
 import { deferred, onDeadline, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
+import { isBugInSaga } from './abort-causes.js';
+import type { ChildCall, Children } from './children.js';
+import type { Backoff } from './paused-steps.js';
 import { StepRunner } from './step-runner.js';
 import { CodeChangeDetector } from './code-change-detector.js';
 import { isUninitialized } from './compat.js';
@@ -99,7 +103,8 @@ export class Execution {
       hasEnded: () => this.#hasEnded,
       isAbandoned: () => this.isAbandoned,
       track: (work) => this.#track(work),
-      holdMs: () => this.#holdMs,
+      waits: this.waits,
+      pause: (step, backoff) => this.#pause(step, backoff),
       steps: this.steps,
       awaitsSingleStep: () => this.#awaitedSteps.size === 1,
       retryLater: (attempts, problem, isFinal = false) =>
@@ -178,6 +183,10 @@ export class Execution {
     return this.steps.some((step) => isPivot(step) && mayHaveHappened(step.effect));
   }
 
+  get children(): Children {
+    return this.#runner.children;
+  }
+
   /** Steps that have a record, and that the function has not called. */
   get uncalledLabels(): readonly string[] {
     return [...this.#uncalledLabels];
@@ -190,7 +199,17 @@ export class Execution {
   }
 
   get #pendingRetry(): Interruption | null {
-    return this.#requestedRetry ?? this.#runner.backoffInterruption;
+    if (this.#requestedRetry !== null || !this.waits.paused.hasBackoff) return this.#requestedRetry;
+    const step = this.waits.paused.stepToReleaseFor(Math.max(MAX_IN_MEMORY_WAIT_MS, this.#holdMs));
+    return step === undefined ? null : { type: 'retry-later', attempts: step.attempts, problem: step.problem! };
+  }
+
+  #pause(step: ExecutedStep, backoff: Backoff | undefined): Promise<void> {
+    return new Promise((resolve) => {
+      if (!this.#hasEnded) this.waits.paused.add(step, backoff, () => (this.#runningCount++, resolve()));
+      this.#runningCount--;
+      this.#checkEnded();
+    });
   }
 
   /** Whether a step is pending. Waits do not count, because the loser of a race may never end. */
@@ -207,17 +226,18 @@ export class Execution {
     if (this.#isIdle) for (const resolve of this.#idleWaiters.splice(0)) resolve();
     this.#cancelReleaseTimer();
     if (this.#hasEnded || this.#isReplayOnly) return;
-    if (!this.waits.isEmpty && this.#output === null) this.#checkWaits();
+    if (this.waits.mayEndStep && this.#interruption === null) return void this.#track(() => this.waits.checkSteps());
+    const hasReturned = this.#output !== null && this.waits.paused.isEmpty;
+    if (this.#output !== null) this.waits.clear();
+    if (!this.waits.isEmpty || !this.waits.paused.isEmpty) this.#checkWaits();
     if (this.#isIdle && (this.#output ?? this.waits.eventCalls.problem) !== undefined) this.#checkDeterminism();
     if (this.#isIdle) this.#interruption ??= this.#pendingRetry;
-    const end =
-      this.#interruption ?? (this.#output === null ? null : ({ type: 'returned', output: this.#output } as const));
+    const end = this.#interruption ?? (hasReturned ? ({ type: 'returned', output: this.#output! } as const) : null);
     if (end === null || this.#hasEnded || (!this.#isIdle && (end.type === 'retry-later' || end.type === 'returned')))
       return;
     this.#hasEnded = true;
     this.#cancelFlushTimer();
     this.waits.close();
-    if (this.#output !== null) this.waits.clear();
     const hasContinued = end.type === 'returned' || end.type === 'wait';
     if (hasContinued || !(this.#ledger.state === 'committing' || this.isAtPivot)) this.#storeFailure();
     this.#ended.resolve(end);
@@ -228,7 +248,8 @@ export class Execution {
     const { waits } = this;
     if (!this.#outcomeQueue.isIdle || this.#interruption !== null) return;
     if (waits.mayHaveEnded) return void this.#track(() => waits.endFirst());
-    if (!this.#isIdle || waits.dueInMs <= MAX_IN_MEMORY_WAIT_MS || this.#pendingRetry !== null) return;
+    if (!this.#isIdle || waits.dueInMs <= MAX_IN_MEMORY_WAIT_MS || waits.paused.hasBackoff || this.#requestedRetry)
+      return;
     // The function may be awaiting async work outside a step, so allow time for that before the release.
     const computingMs = waits.areAwaited ? Number(this.#mayBeComputing) * MAX_IN_MEMORY_WAIT_MS : REPLAY_MS;
     const holdMs = Math.max(computingMs, this.#holdMs);
@@ -273,7 +294,14 @@ export class Execution {
       this.#suspendForOperator(
         `its function has changed, and now throws: ${fullReasonOf(error)}; fix or roll back the release, or abort it`,
       );
+    else if (this.#pausesFor(error))
+      this.#suspendForOperator(`its function throws: ${fullReasonOf(error)}; deploy a fixed function, or abort it`);
     else if (this.#checkDeterminism()) this.interrupt({ type: 'threw', error });
+  }
+
+  #pausesFor(error: unknown): boolean {
+    const mayAbort = this.#ledger.state === 'open';
+    return this.#definition.options.pauseOnBug === true && mayAbort && isBugInSaga(this.#definition, error);
   }
 
   /**
@@ -302,8 +330,15 @@ export class Execution {
     return this.#interruption === null && !this.#hasEnded;
   }
 
-  readonly #callStep = (call: StepCall, name: string, action: unknown, options: FunctionStepOptions<unknown>): void => {
+  readonly #callStep = (
+    call: StepCall,
+    name: string,
+    action: unknown,
+    options: FunctionStepOptions<unknown>,
+    child?: ChildCall,
+  ): void => {
     const step = this.#createStep(name, action, options);
+    step.child = child;
     this.steps.push(step);
     this.#call(step, call);
   };
@@ -315,6 +350,7 @@ export class Execution {
       const problem = `its function has changed, and ${step.label} began with other events; run it with the earlier function`;
       return this.#isReplayOnly ? undefined : this.#suspendForOperator(problem);
     }
+    if (wait.type === 'select' && this.#awaitedSteps.size > 0) this.#warnOfRacedSelect(wait);
     this.#waitSteps.set(step, wait);
     const { previous, isReplaced } = wait.type === 'event' ? this.waits.eventCalls.add(wait) : {};
     if (previous && isReplaced) {
@@ -326,6 +362,16 @@ export class Execution {
       );
     this.#call(step, call, isReplaced ? previous?.label : undefined);
   };
+
+  /** Warns if an earlier `select` is still open for one of the same events, as it is after it has lost a race. */
+  #warnOfRacedSelect({ step, events = [] }: WaitCall): void {
+    const earlier = [...this.#awaitedSteps.keys()].filter(({ cause }) => cause !== step.cause);
+    const name = earlier.flatMap((one) => this.#waitSteps.get(one)?.events ?? []).find((one) => events.includes(one));
+    if (name === undefined) return;
+    const problem = `the saga ${this.#definition.name} selects ${name} while an earlier select for it is open, which will take that event`;
+    const remedy = "do not race a select: to cancel a step, use the step's option cancelOn";
+    warnerOf(this.#settings)(problem, 'unsafe-setting', () => `${problem}; ${remedy}`);
+  }
 
   #call(step: ExecutedStep, call: StepCall, replaces?: string): void {
     this.#uncalledLabels.delete(step.label);
@@ -389,7 +435,7 @@ export class Execution {
       if (this.#ledger.isResumed || wait !== undefined)
         await new Promise<void>((resolve) => this.#outcomeQueue.add(lastOrder + 0.5, resolve));
       if (this.#isReplayOnly) await this.#runner.recall(step);
-      else if (step.hasOtherKind)
+      else if (step.hasOtherKind || this.#ledger.history.isOtherThanChild(label, step.child !== undefined))
         this.#suspendForOperator(`${label} began as another kind of step; run it with the earlier function`);
       else if (this.#checkDeterminism(step)) {
         const isDeciding = isPivot(step) && this.#ledger.state === 'open' && !this.isAtPivot;
@@ -446,7 +492,6 @@ export class Execution {
       if (isPivot(step)) ledger.passPivot();
     }
     this.#outcomeQueue.add(order, () => this.#deliverNew(step, { value: step.result }));
-    this.#runner.retryDue();
   }
 
   #onStepFailed(step: ExecutedStep, cause: unknown): void {
@@ -493,6 +538,8 @@ export class Execution {
     this.#mayBeComputing ||= wait?.events !== undefined || call.promise.isUsed;
     if ('value' in delivery)
       return call.resolve(wait?.events ? this.waits.inbox.deliver(delivery.value as EventRef[]) : delivery.value);
+    const { details } = Object(delivery.thrown) as { readonly details?: { readonly event: string } };
+    if (wait === undefined && step.slot !== undefined) this.waits.markCancellation(details!.event, step.slot);
     setErrorStep(delivery.thrown, step.label);
     call.reject(delivery.thrown);
   }

@@ -9,6 +9,7 @@ import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from 
 import { finishedMark } from '../records.js';
 import type { StepRecord } from '../store/store.js';
 import { checkResponse, isNonRetryable } from './errors.js';
+import { HungCallError, watchForHang } from './hung-calls.js';
 import type { SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';
@@ -40,13 +41,15 @@ interface FinishPlan {
   readonly confirm: readonly ExecutedStep[];
   /** Steps that may have taken effect and should be undone, but have no compensation. */
   readonly uncompensatable: readonly ExecutedStep[];
+  /** Whether a failing compensation holds back the later ones, unless the transaction needs attention. */
+  readonly keepsOrder?: boolean;
   /** Whether to run the operations even if they have completion markers. */
   readonly isRepeat?: boolean;
 }
 
 /**
- * Compensates and confirms steps in sequence; prepared branches are confirmed concurrently. A failing step does not
- * block the others.
+ * Compensates and confirms steps in sequence; prepared branches are confirmed concurrently. A failing step blocks the
+ * others only with `keepsOrder`.
  */
 export async function finishSteps(
   plan: FinishPlan,
@@ -65,13 +68,14 @@ export async function finishSteps(
   const finish = async (operation: 'confirm' | 'cancel', step: ExecutedStep): Promise<void> => {
     const { label, branch } = step;
     if (plan.isRepeat !== true && ledger.history.isFinished(operation, label)) return;
-    const context = createStepContext(ledger.id, label, operation, signal);
-    if (step.effect === 'done' && jointWorks.has(branch)) callsAfterRun.add(context);
+    const what = `${operation === 'cancel' ? 'undoing' : 'confirming'} ${label}`;
     const activity = () => ({
       code: `the ${operation === 'cancel' ? 'compensation' : 'confirmation'} of the step ${label} of ${settings.saga}`,
       item: `the saga ${ledger.id}`,
     });
-    const call = async (): Promise<void> => {
+    const call = async (callSignal: AbortSignal): Promise<void> => {
+      const context = createStepContext(ledger.id, label, operation, callSignal);
+      if (step.effect === 'done' && jointWorks.has(branch)) callsAfterRun.add(context);
       if (branch[operation] === undefined) await requireNoEffect(step, context);
       else checkResponse(await runObserved(clock, activity, () => branch[operation]!(context)), clock, settings);
     };
@@ -79,27 +83,32 @@ export async function finishSteps(
     // shutdown.
     for (let attempt = 1; !signal.aborted || (attempt === 1 && isHeld(step)); attempt++) {
       try {
-        await traceStep(ledger, { saga: settings.saga, step: step.name, operation }, call);
+        await traceStep(ledger, { saga: settings.saga, step: step.name, operation }, () =>
+          watchForHang(what, ledger, settings, call),
+        );
         done.push({ name: finishedMark(operation, label), value: '' });
         break;
       } catch (error) {
+        const isFinal = isNonRetryable(error) || error instanceof HungCallError;
         const isLast =
-          isNonRetryable(error) ||
-          requestedDelayMs(error) > 0 ||
-          ledger.attempts > 0 ||
-          attempt === MAX_IMMEDIATE_ATTEMPTS;
+          isFinal || requestedDelayMs(error) > 0 || ledger.attempts > 0 || attempt === MAX_IMMEDIATE_ATTEMPTS;
         if (!isLast) {
           await sleepInBackground(clock, stepBackoffMs(attempt, options, random), signal);
           continue;
         }
         retryAfterMs = Math.max(retryAfterMs, requestedDelayMs(error));
-        hasPermanentFailure ||= isNonRetryable(error);
-        problems.push(`${operation === 'cancel' ? 'undoing' : 'confirming'} ${label} fails: ${fullReasonOf(error)}`);
+        hasPermanentFailure ||= isFinal;
+        problems.push(`${what} fails: ${fullReasonOf(error)}`);
         break;
       }
     }
   };
-  for (const step of [...plan.cancel, ...plan.uncompensatable]) await finish('cancel', step);
+  const needsAttention = (): boolean => hasPermanentFailure || ledger.attempts + 1 >= options.attentionAfter;
+  for (const step of [...plan.cancel, ...plan.uncompensatable]) {
+    // An open or prepared database transaction holds locks, and nobody has seen its changes.
+    const isUnseen = isHeld(step) || preparedBranches.has(step.branch);
+    if (problems.length === 0 || plan.keepsOrder !== true || isUnseen || needsAttention()) await finish('cancel', step);
+  }
   for (const batch of confirmBatches(plan.confirm)) await Promise.all(batch.map((step) => finish('confirm', step)));
   return { done, problems, isFinal: hasPermanentFailure, retryAfterMs };
 }

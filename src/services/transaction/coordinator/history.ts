@@ -9,6 +9,7 @@ import type { BranchKind } from '../branch.js';
 import {
   ABORT,
   BEGIN,
+  CHILD_ENDED,
   EVENT,
   finishedMark,
   LISTEN,
@@ -54,6 +55,10 @@ export interface StepBeginRecord extends StepMetadata {
   readonly replaces?: string | undefined;
   /** The deadline of a step with `timeoutMs`, in milliseconds since the transaction was created. */
   readonly untilAgeMs?: number | undefined;
+  /** The id of the child saga that the step starts. */
+  readonly child?: string;
+  /** The events that cancel the step. */
+  readonly cancelOn?: readonly string[] | undefined;
 }
 
 /** The position of an event. The outcome of `select` and `closeInbox` is a list of these. */
@@ -116,6 +121,8 @@ export interface SuspensionRecord extends StoredTimeout {
   readonly attempts: number;
   /** The progress of each step that has no outcome yet. */
   readonly steps: readonly (readonly [label: string, progress: StepProgress])[];
+  /** The transaction age at which to ask the store about the children that have not reported their end. */
+  readonly childCheckAgeMs?: number | undefined;
 }
 
 /**
@@ -149,6 +156,8 @@ export class History {
   readonly isStalled: boolean;
   /** The transaction's timeout, if it was stored. */
   readonly timeoutMs: number | undefined;
+  /** See {@link SuspensionRecord.childCheckAgeMs}. */
+  readonly childCheckAgeMs: number | undefined;
   /** The event names that the saga has passed to `select`, in any run. */
   readonly listenedNames: string[] = [];
   readonly #token: number;
@@ -183,6 +192,7 @@ export class History {
     const claims = new Set(stepRecords.flatMap(({ claim }) => claim ?? []));
     this.mayHaveUnrecordedSteps = new Set([...claims, ...this.#suspensions.keys()]).size < token - this.run.firstToken;
     const lastSuspendedClaim = Math.max(0, ...this.#suspensions.keys());
+    this.childCheckAgeMs = this.#suspensions.get(lastSuspendedClaim)?.childCheckAgeMs;
     // Older coordinators release a claim without a suspension record, and only increment `attempts`. Those claims were
     // not lost.
     const unrecordedSuspensions = Math.max(attempts - (this.#suspensions.get(lastSuspendedClaim)?.attempts ?? 0), 0);
@@ -208,6 +218,22 @@ export class History {
   /** Records the completion markers that this claim has written. */
   addMarkers(marks: readonly StepRecord[]): void {
     for (const { name, value } of marks) this.#markers.set(name, value);
+  }
+
+  hasMarker(name: string): boolean {
+    return this.#markers.has(name);
+  }
+
+  /** The child sagas that steps have begun to start. */
+  get children(): NonNullable<TransactionHistory['children']> {
+    return [...this.#beginRecords].flatMap(([step, { child: id }]) =>
+      id === undefined ? [] : { id, step, hasEnded: this.#outcomes.has(step) || this.hasMarker(CHILD_ENDED + step) },
+    );
+  }
+
+  /** Whether this event would cancel a step that has begun. */
+  cancelsStep(event: string): boolean {
+    return [...this.#beginRecords].some(([label, { cancelOn }]) => cancelOn?.includes(event) && !this.outcomeOf(label));
   }
 
   isFinished(operation: 'confirm' | 'cancel', label: string): boolean {
@@ -292,6 +318,12 @@ export class History {
     return first && last ? [...first, ...last] : (first ?? last);
   }
 
+  /** Whether a step began as a child and is none now, or the other way round. */
+  isOtherThanChild(label: string, isChild: boolean): boolean {
+    const record = this.#beginRecords.get(label);
+    return record !== undefined && (record.child !== undefined) !== isChild;
+  }
+
   /** Whether a step was stored as another kind of branch. Older coordinators store neither kind nor traits. */
   hasOtherKind(label: string, kind: BranchKind | undefined): boolean {
     const metadata = [this.#outcomes.get(label), this.#beginRecords.get(label)].find(
@@ -304,6 +336,7 @@ export class History {
   progressOf(label: string): StepProgress | undefined {
     const outcome = this.#outcomes.get(label);
     if (outcome !== undefined) return { attempts: 0, effect: effectOf(outcome) };
+    if (this.#beginRecords.get(label)?.child !== undefined) return { attempts: 0, effect: 'unanswered' };
     // Find the latest progress that a suspension record has for the step. Each claim from `sinceClaim` on that stored
     // no suspension record was lost, and counts as one more attempt.
     let sinceClaim = this.#beginRecords.get(label)?.claim;

@@ -3,7 +3,8 @@
  * positions (slots) count from 1. A slot holds an event, or a marker for a timeout or for the end of the queue. See
  * `events.ts`.
  */
-import { LISTEN } from '../records.js';
+import { CHILD_ENDED, LISTEN } from '../records.js';
+import type { StepRecord } from '../store/store.js';
 import {
   bySendOrder,
   CLOSING_MARKER,
@@ -27,13 +28,15 @@ export class SagaInbox {
   /** The slots taken from each queue. */
   readonly #takenSlots = new Map<string, Set<number>>();
   readonly #listenedNames: Set<string>;
-  #queues: ReadonlyMap<string, readonly StoredEvent[]>;
+  #queues: ReadonlyMap<string, readonly StoredEvent[]> = new Map();
+  readonly #childEndings = new Map<string, string>();
+  #recordCount = 0;
 
   /** @param takenByEventCalls - returns the slots that `step.event` has taken from a queue */
   constructor(ledger: SagaLedger, takenByEventCalls: (name: string) => ReadonlySet<number>) {
     this.#ledger = ledger;
     this.#takenByEventCalls = takenByEventCalls;
-    this.#queues = parseEventQueues(ledger.history.records);
+    this.#load(ledger.history.records);
     this.#listenedNames = new Set(ledger.history.listenedNames);
     this.take(ledger.history.selectedEvents);
   }
@@ -49,7 +52,19 @@ export class SagaInbox {
 
   /** @throws ClaimLostError; NotCommittedError */
   async refresh(): Promise<void> {
-    this.#queues = parseEventQueues(await this.#ledger.read());
+    this.#load(await this.#ledger.read());
+  }
+
+  #load(records: readonly StepRecord[]): void {
+    if (records.length < this.#recordCount) return; // a later read has overtaken this one
+    this.#recordCount = records.length;
+    this.#queues = parseEventQueues(records);
+    for (const { name, value } of records) if (name.startsWith(CHILD_ENDED)) this.#childEndings.set(name, value);
+  }
+
+  /** The record that a child has written when it ended. */
+  childEnding(label: string): string | undefined {
+    return this.#childEndings.get(CHILD_ENDED + label);
   }
 
   /** Tells senders that the saga selects these names. */

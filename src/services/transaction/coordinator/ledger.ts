@@ -60,6 +60,8 @@ export class SagaLedger {
   readonly history: History;
   /** The transaction's timeout. Stored as JSON, `Infinity` becomes `null`. */
   readonly timeoutMs: number;
+  /** Whether this claim asks the store about the children that have not reported their end. */
+  readonly isChildCheckDue: boolean;
   /** The number of consecutive failed attempts. */
   attempts: number;
   /** The error of a store call that failed after all retries, if any. */
@@ -107,6 +109,7 @@ export class SagaLedger {
     const sameVersionMs = usesWorkerTimeout ? timeoutMs : Math.max(storedMs, timeoutMs);
     this.timeoutMs = version === this.history.version ? sameVersionMs : storedMs;
     this.#isTimeoutStored = this.history.timeoutMs === this.timeoutMs;
+    this.isChildCheckDue = history.ageMs >= (this.history.childCheckAgeMs ?? Infinity);
     this.attempts = history.attempts;
     this.#settings = settings;
     this.#state = history.state;
@@ -217,8 +220,8 @@ export class SagaLedger {
     // Use two plain updates, because members running version 0.2.0 cannot apply `suspend`. A crash between the updates
     // only delays an operator's retry.
     await this.#enqueue({ ...change, dueInMs });
-    if ((await this.#callStore(() => readWokenIds(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
-    await this.#callStore(() => store.update(id, token, { dueInMs: 0 }));
+    if ((await this.callStore(() => readWokenIds(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
+    await this.callStore(() => store.update(id, token, { dueInMs: 0 }));
     return 0;
   }
 
@@ -229,7 +232,7 @@ export class SagaLedger {
    */
   async read(): Promise<readonly StepRecord[]> {
     await this.flush();
-    return (await this.#callStore(() => this.#settings.store.get(this.id)))?.steps ?? [];
+    return (await this.callStore(() => this.#settings.store.get(this.id)))?.steps ?? [];
   }
 
   /**
@@ -286,13 +289,13 @@ export class SagaLedger {
   }
 
   async #update(change: TransactionChange, send?: ChangeSender): Promise<void> {
-    if (await this.#callStore(() => send?.(change) ?? this.#settings.store.update(this.id, this.token, change))) return;
+    if (await this.callStore(() => send?.(change) ?? this.#settings.store.update(this.id, this.token, change))) return;
     if (change.state === 'open') this.#refusedRecords = change.steps ?? [];
     throw new ClaimLostError('another process has claimed the transaction, or has decided it differently');
   }
 
   /** Retries a store call for up to one lease period. @throws ClaimLostError */
-  #callStore<Result>(call: () => Promise<Result>): Promise<Result> {
+  callStore<Result>(call: () => Promise<Result>): Promise<Result> {
     const { clock, random, leaseMs, abandoned: signal } = this.#settings;
     const deadline = clock.now() + leaseMs;
     const mayRetry = (error: unknown): boolean => !isNonRetryable(error) && clock.now() < deadline;

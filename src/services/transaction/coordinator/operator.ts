@@ -1,7 +1,7 @@
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { asOneCall } from '../../../base/core/outcome.js';
-import { ABORT, BEGIN, CONTINUES, finishedMark, parseStoredName, SUSPENSION, RETRY, RUN } from '../records.js';
+import { ABORT, BEGIN, CHILD, CONTINUES, finishedMark, parseStoredName, SUSPENSION, RETRY, RUN } from '../records.js';
 import {
   checkStore,
   type ListOptions,
@@ -11,6 +11,7 @@ import {
   type TransactionRecord,
   type TransactionStore,
 } from '../store/store.js';
+import { parentOf, tellParent } from './child-records.js';
 import { storedError } from './errors.js';
 import { History } from './history.js';
 import { changeTransaction, isSuspended, requestRetry } from './requests.js';
@@ -45,12 +46,19 @@ function waitsOf(history: TransactionHistory): Pick<TransactionRecord, 'waits'> 
   return waits.length > 0 ? { waits } : {};
 }
 
-/** Prepares a transaction for display: adds its pending sleeps and event waits, and removes internal records. */
+/** Returns the parent and the children of a saga, if it has any. */
+function relativesOf(transaction: TransactionHistory): Pick<TransactionRecord, 'parent' | 'children'> {
+  if (!transaction.steps.some(({ name }) => name.startsWith(BEGIN) || name.startsWith(SUSPENSION))) return {};
+  const [parent, { children }] = [parentOf(transaction.input), new History(transaction)];
+  return { ...(parent && { parent }), ...(children.length > 0 && { children }) };
+}
+
+/** Prepares a transaction for display: adds its relatives, its pending sleeps and event waits, and removes internal records. */
 export function toOperatorView(found: TransactionHistory): TransactionHistory {
-  const hidden = [ABORT, BEGIN, CONTINUES, SUSPENSION, RETRY, RUN];
+  const hidden = [ABORT, BEGIN, CHILD, CONTINUES, SUSPENSION, RETRY, RUN];
   const steps = found.steps.filter(({ name }) => !hidden.some((mark) => name.startsWith(mark)));
   const { input = found.input } = found.steps.some(({ name }) => name === RUN) ? new History(found).run : {};
-  return { ...found, ...waitsOf(found), input, steps: steps.map((step) => ({ ...step })) };
+  return { ...found, ...waitsOf(found), ...relativesOf(found), input, steps: steps.map((step) => ({ ...step })) };
 }
 
 /** Lists up to `limit` stuck transactions, followed by the `limit` oldest transactions, without duplicates. */
@@ -97,7 +105,7 @@ export class TransactionOperator {
     for (const record of await this.#store.list(options)) {
       const mayWait = record.owner === null && record.attempts === 0 && (record.dueInMs ?? 0) > 0;
       const history = mayWait ? await this.#store.get(record.id) : null;
-      records.push(history === null ? record : { ...record, ...waitsOf(history) });
+      records.push(history === null ? record : { ...record, ...waitsOf(history), ...relativesOf(history) });
     }
     return records;
   }
@@ -110,7 +118,7 @@ export class TransactionOperator {
 
   /**
    * Starts the next attempt of a waiting transaction at once. If an attempt is in progress and fails, the next one
-   * follows within a second. Does not end a sleep or the wait for an event.
+   * follows within a second. Interrupts a compensation or confirmation that was reported as hung. Does not end a sleep or the wait for an event.
    *
    * @throws QuorateError with code `unknown-transaction` if no transaction has this id, as {@link abort} does
    */
@@ -173,7 +181,17 @@ export class TransactionOperator {
    * transaction is still open
    */
   async settle(id: string): Promise<void> {
-    await changeTransaction(this.#store, id, (transaction) => {
+    await asOneCall(undefined, async (write) => {
+      const { input } = await write(this.#settle(id));
+      const parent = parentOf(input);
+      const { state, output = null } = (parent && (await this.#store.get(id))) ?? {};
+      if (state === 'committed' || state === 'aborted')
+        await tellParent(this.#store, parent!, { state, output: output ?? '{}' });
+    });
+  }
+
+  #settle(id: string): Promise<TransactionHistory> {
+    return changeTransaction(this.#store, id, (transaction) => {
       const { state, steps, problem } = transaction;
       if (state === 'open')
         throw new QuorateError(

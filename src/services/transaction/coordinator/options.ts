@@ -38,7 +38,7 @@ export interface CoordinatorOptions extends ReportOptions {
   /** How long ended transactions are kept, with their ids and results, in milliseconds. @defaultValue 7 days */
   readonly keepMs?: number;
   /**
-   * Called in place of `onError` when a transaction needs attention, cannot be stored or loses its claim. `id` is
+   * Called in place of `onError` when a transaction needs attention, aborts unexpectedly, cannot be stored or loses its claim. `id` is
    * `null` when the store does not answer, or when transactions are waiting that no process runs or has a slot for.
    *
    * @defaultValue none: problems go to `onError` or `log`
@@ -62,11 +62,11 @@ export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, '
   /**
    * A reporter for each kind of problem: a store outage, a failed write, a stuck transaction, a missing saga
    * definition, no free slot, a lost claim, a changed saga function, unread events,
-   * and a failure during startup (`early`).
+   * an unexpected abort, and a failure during startup (`early`).
    */
   readonly report: Readonly<
     Record<
-      'store' | 'write' | 'attention' | 'missing' | 'full' | 'lost' | 'changed' | 'unread' | 'early',
+      'store' | 'write' | 'attention' | 'missing' | 'full' | 'lost' | 'changed' | 'unread' | 'aborted' | 'early',
       ReportProblem
     >
   >;
@@ -113,6 +113,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
       full: problemReporter(options, 'a coordinator stays full'),
       lost: problemReporter(options, 'the claim of a transaction was lost'),
       unread: problemReporter(options, 'a saga ended with unread events'),
+      aborted: problemReporter(options, 'a saga was aborted unexpectedly'),
       early: problemReporter(options, 'a saga failed during startup'),
       changed: problemReporter(options, 'a step was removed from a saga'),
     },

@@ -11,6 +11,9 @@ import { hasTimeout, stepBackoffMs, type ExecutedStep, type StepProgress } from 
 /** A change that releases the claim and schedules the next attempt. */
 export type RetrySchedule = ClaimRelease & { readonly attempts: number; readonly problem: string | null };
 
+/** How often a waiting parent asks the store about its children. */
+const CHILD_CHECK_MS = 3_600_000;
+
 /** Computes when a released transaction is due again, and the progress that its next owner needs. */
 export class RunSchedule {
   /** The time that was left until the saga's timeout when this run began. */
@@ -63,14 +66,26 @@ export class RunSchedule {
   createSuspensionRecords(attempts: number): StepRecord[] {
     const { token, history, hasProgress, ageMs, timeoutMs } = this.#ledger;
     if (history.isStalled && !hasProgress) return [];
-    const open = this.#execution().steps.filter(({ hasOutcome }) => !hasOutcome);
+    const open = this.#execution().steps.filter(({ hasOutcome, child }) => !hasOutcome && child === undefined);
     const sagaTimeoutMs = (history.timeoutMs ?? timeoutMs) === timeoutMs ? undefined : timeoutMs;
     const suspension: SuspensionRecord = {
       attempts,
       sagaTimeoutMs,
+      childCheckAgeMs: this.#childCheckAgeMs,
       steps: open.map((step) => [step.label, storedProgress(step, ageMs)]),
     };
     return [{ name: `${SUSPENSION}${token}`, value: JSON.stringify(suspension) }];
+  }
+
+  /** See `childCheckAgeMs` of `SuspensionRecord`; `undefined` if no child is open. */
+  get #childCheckAgeMs(): number | undefined {
+    const { history, ageMs, isChildCheckDue } = this.#ledger;
+    if (!this.#execution().steps.some(({ hasOutcome, child }) => !hasOutcome && child !== undefined)) return undefined;
+    return (isChildCheckDue ? undefined : history.childCheckAgeMs) ?? Math.floor(ageMs) + CHILD_CHECK_MS;
+  }
+
+  get untilChildCheck(): number {
+    return Math.max(Math.ceil((this.#childCheckAgeMs ?? Infinity) - this.#ledger.ageMs), 0) + 1000; // the age is an estimate
   }
 
   /** The time until an unfinished step times out, or is due for a retry while a parallel step or wait is open. */

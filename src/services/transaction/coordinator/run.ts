@@ -6,9 +6,12 @@ import { storableReason } from '../../../io/sql/table.js';
 import { preparedBranches } from '../branch.js';
 import { ABORT, CONTINUES } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
+import { isBugInSaga, isUnexpectedAbort } from './abort-causes.js';
+import { parentOf, tellParent } from './child-records.js';
+import { childRecordNames } from './children.js';
 import type { DeferredCreation } from './deferred-creation.js';
 import { continueAsNew, type Continuation } from './continuation.js';
-import { isNonRetryable, storedError } from './errors.js';
+import { isNonRetryable, storedError, TransactionAbortedError } from './errors.js';
 import { Execution } from './execution.js';
 import type { ExecutionEnd } from './execution-end.js';
 import { finishSteps, type FinishResult } from './finish.js';
@@ -58,6 +61,7 @@ export class SagaRun {
   readonly #ledger: SagaLedger;
   readonly #creation: DeferredCreation | null;
   readonly #input: string;
+  readonly #parent: TransactionHistory['parent'];
   /** The abort reason or result that was stored with an earlier decision. */
   readonly #output: string | null;
   readonly #schedule: RunSchedule;
@@ -79,6 +83,7 @@ export class SagaRun {
     this.#creation = creation;
     this.#ledger = new SagaLedger(history, settings, creation, definition.options);
     this.#input = this.#ledger.history.run.input ?? history.input;
+    this.#parent = parentOf(history.input);
     this.#output = history.output;
     this.#claimedAtAgeMs = history.ageMs;
     this.#schedule = new RunSchedule(definition.options, this.#ledger, settings.random, () => this.#execution);
@@ -277,7 +282,10 @@ export class SagaRun {
         uncompensatableSteps(steps, null, { hasReturned: true }).length +
         missingHandlerProblems(this.#stepsToFinish, { isCommit: true }).length ===
       0;
-    if (hasNothingToFinish) return this.#finish('committed', this.#output ?? output, { hasReturned: true });
+    // A child stores its decision before it tells its parent.
+    const tellsParent = this.#parent !== undefined && this.#execution.continuation === undefined;
+    if (hasNothingToFinish && !tellsParent)
+      return this.#finish('committed', this.#output ?? output, { hasReturned: true });
     if (ledger.state !== 'open') {
       await ledger.flush();
       return this.#finish('committed', this.#output ?? output, { hasReturned: true });
@@ -289,8 +297,8 @@ export class SagaRun {
     }
     // If only prepared (XA) branches remain, store the result with the decision. The final write then need not be
     // durable: losing it only repeats their idempotent confirmations.
-    const isTwoPhase = due.every(({ branch }) => preparedBranches.has(branch));
-    await ledger.write({ state: 'committing', ...(isTwoPhase && { output }), attempts: 0 });
+    const isTwoPhase = !tellsParent && due.every(({ branch }) => preparedBranches.has(branch));
+    await ledger.write({ state: 'committing', ...((isTwoPhase || tellsParent) && { output }), attempts: 0 });
     return this.#finish('committed', output, { hasReturned: true, isDurable: !isTwoPhase });
   }
 
@@ -301,9 +309,11 @@ export class SagaRun {
       error: { ...storedError(error), ...(thrown && { thrown }) },
     } satisfies StoredResult);
     execution.storeLastFailure();
-    const mayNeedWork = ({ traits, effect }: ExecutedStep): boolean => traits.length > 0 && effect !== 'none';
-    if (ledger.isResumed || execution.steps.some(mayNeedWork) || ledger.isWriting)
+    const mayNeedWork = ({ traits, effect, child }: ExecutedStep): boolean =>
+      child !== undefined || (traits.length > 0 && effect !== 'none');
+    if (ledger.isResumed || this.#parent !== undefined || execution.steps.some(mayNeedWork) || ledger.isWriting)
       await ledger.write({ state: 'aborting', output, attempts: 0 });
+    if (isUnexpectedAbort(this.#definition, error, execution.steps)) this.#reportAbort(error);
     await execution.endSteps(GRACE_MS);
     execution.isAbandoned = true;
     // If an earlier owner stored no records, it may have run further steps after a step whose result only its branch
@@ -312,6 +322,36 @@ export class SagaRun {
     if (!wasReplayed && ledger.history.mayHaveUnrecordedSteps && execution.steps.some(needsRecall))
       return this.#retryLater(0, null);
     return this.#finish('aborted', output, { hasReturned: false });
+  }
+
+  #reportAbort(cause: unknown): void {
+    const { id } = this.#ledger;
+    const aborted = new TransactionAbortedError(id, cause, storedError(cause).step, 'unknown');
+    const advice = isBugInSaga(this.#definition, cause)
+      ? '; throw a FinalError to abort on purpose, and set pauseOnBug'
+      : '';
+    this.#settings.report.aborted(
+      id,
+      aborted.message + advice,
+      Object.assign(aborted, { message: aborted.message + advice }),
+    );
+  }
+
+  /** Releases an aborting transaction until its children have ended. */
+  async #awaitChildren(running: readonly ExecutedStep[]): Promise<RunOutcome> {
+    const held = this.#execution.steps.filter((step) => isHeld(step) && needsCancel(step, { isCommit: false }));
+    const { done } = await finishSteps(
+      { cancel: held, confirm: [], uncompensatable: [] },
+      this.#ledger,
+      this.#finishSettings,
+    );
+    const change = { attempts: 0, problem: null, dueInMs: this.#schedule.untilChildCheck, steps: done };
+    return this.#release(change, childRecordNames(running, this.#ledger.token));
+  }
+
+  get #finishSettings(): Parameters<typeof finishSteps>[2] {
+    const { name: saga, options } = this.#definition;
+    return { saga, options, signal: this.#stopped.signal, ...this.#settings };
   }
 
   get #stepsToFinish(): StepsToFinish {
@@ -328,17 +368,18 @@ export class SagaRun {
     output: string,
     { hasReturned, isDurable = true }: { readonly hasReturned: boolean; readonly isDurable?: boolean },
   ): Promise<RunOutcome> {
-    const { options } = this.#definition;
     const [ledger, stepsToFinish, isCommit] = [this.#ledger, this.#stepsToFinish, state === 'committed'];
     const { steps } = stepsToFinish;
+    const running = isCommit ? [] : await this.#execution.children.abortAll(steps);
+    if (running.length > 0) return this.#awaitChildren(running);
     const reason = isCommit ? null : ((JSON.parse(output) as StoredResult).error ?? {});
     const plan = {
       cancel: steps.filter((step) => needsCancel(step, { isCommit })).reverse(),
       confirm: isCommit ? steps.filter(needsConfirm) : [],
       uncompensatable: uncompensatableSteps(steps, reason, { hasReturned }),
+      keepsOrder: !isCommit,
     };
-    const settings = { saga: this.#definition.name, options, signal: this.#stopped.signal, ...this.#settings };
-    const finished = await finishSteps(plan, ledger, settings);
+    const finished = await finishSteps(plan, ledger, this.#finishSettings);
     if (this.#stopped.signal.aborted) return this.#releaseOnShutdown(ledger.attempts, finished.done);
     const unrecorded =
       ledger.history.mayHaveUnrecordedSteps && ledger.history.run.number === 1
@@ -356,6 +397,8 @@ export class SagaRun {
         !isCommit && steps.some(({ branch, effect }) => branch.cancel === undefined && effect !== 'none');
       const marks = isUnknown ? { isUnknown } : leavesEffects && { leavesEffects };
       const stored = marks ? JSON.stringify({ ...(JSON.parse(output) as StoredResult), ...marks }) : output;
+      const parent = this.#parent;
+      if (parent) await ledger.callStore(() => tellParent(this.#settings.store, parent, { state, output: stored }));
       await ledger.write({ state, output: stored, problem: null }, isDurable);
       if (isCommit) this.#reportRemovedSteps([...removedStepsWithEffect(stepsToFinish), ...unrecorded]);
       if (!isCommit || this.#mayHaveEvents) await reportUnreadEvents(ledger.id, this.#execution.waits, this.#settings);
@@ -405,13 +448,7 @@ export class SagaRun {
     const confirm = ledger.state === 'committing' ? steps.filter(isDue) : [];
     const cancel = steps.filter(needsEarlyCancel);
     if (confirm.length + cancel.length > 0) await ledger.flush(); // store their outcomes first
-    const settings = {
-      ...this.#settings,
-      saga: this.#definition.name,
-      options: this.#definition.options,
-      signal: this.#stopped.signal,
-    };
-    return finishSteps({ cancel, confirm, uncompensatable: [] }, ledger, settings);
+    return finishSteps({ cancel, confirm, uncompensatable: [] }, ledger, this.#finishSettings);
   }
 
   /**
@@ -449,7 +486,13 @@ export class SagaRun {
       return this.#releaseOnShutdown(change.attempts, finished.done);
     const retry = finished.problems.length > 0 ? this.#schedule.finishRetry(finished) : change;
     const { waits } = this.#execution;
-    const dueInMs = Math.min(change.dueInMs, retry.dueInMs, waits.dueInMs, this.#schedule.untilStepIsDue);
+    const dueInMs = Math.min(
+      change.dueInMs,
+      retry.dueInMs,
+      waits.dueInMs,
+      this.#schedule.untilStepIsDue,
+      this.#schedule.untilChildCheck,
+    );
     const [attempts, problem] = [Math.max(change.attempts, retry.attempts), change.problem ?? retry.problem];
     return this.#release({ attempts, problem, dueInMs, steps: finished.done }, waits.wakeOn);
   }

@@ -1,13 +1,16 @@
 /** Builds the `step` function that a saga receives. It validates each call, and passes it to the saga's execution. */
-import { ClosedError } from '../../../base/core/errors.js';
+import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { LogOptions } from '../../../base/core/report.js';
+import { checkName } from '../../../io/sql/table.js';
+import type { ChildCall } from './children.js';
+import { isSaga } from './options.js';
 import { encodeResult } from './results.js';
-import type { EventOptions, FunctionStepOptions, WorkflowStep } from './saga.js';
+import type { AnySaga, ChildOptions, EventOptions, FunctionStepOptions, ParentStep } from './saga.js';
 import type { SagaSelectOptions } from './select.js';
 import { StepPromise } from './compat-step-promise.js';
 import { checkStepName } from './step.js';
-import { checkSelect, checkWait, CLOSE_INBOX, type Wait } from './wait-call.js';
+import { checkEventNames, checkSelect, checkWait, CLOSE_INBOX, type Wait } from './wait-call.js';
 
 /** The promise of one step or wait, with its resolvers. */
 export interface StepCall {
@@ -18,14 +21,14 @@ export interface StepCall {
 
 /** Receives a saga function's calls after their arguments have been validated. */
 interface SagaStepHost {
-  step(call: StepCall, name: string, action: unknown, options: FunctionStepOptions<unknown>): void;
+  step(call: StepCall, name: string, action: unknown, options: FunctionStepOptions<unknown>, child?: ChildCall): void;
   wait(call: StepCall, wait: Wait): void;
   /** @param input - the encoded input of the next run */
   continueAsNew(input: string): void;
 }
 
 /** Creates the first argument of a saga's function. */
-export function createSagaStep(host: SagaStepHost, version: number, logging: LogOptions): WorkflowStep {
+export function createSagaStep(host: SagaStepHost, version: number, logging: LogOptions): ParentStep {
   let isInboxClosed = false;
   const waitForEvent = (call: StepCall, wait: Wait): void => {
     if (isInboxClosed) throw new ClosedError('the inbox of the saga');
@@ -34,13 +37,25 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
   const step = (name: string, action: unknown, options: FunctionStepOptions<unknown> = {}) =>
     createStepPromise((call) => {
       checkStepName(name);
-      checkOptionKeys('step', options, 'pivot maxAttempts timeoutMs isFinal undo', logging);
-      const { timeoutMs = Infinity } = options;
+      checkOptionKeys('step', options, 'pivot maxAttempts timeoutMs isFinal undo cancelOn', logging);
+      const { timeoutMs = Infinity, cancelOn, pivot } = options;
       if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
+      if (cancelOn !== undefined) checkEventNames('cancelOn', cancelOn);
+      if (cancelOn !== undefined && pivot === true)
+        throw new InvalidOptionError('cancelOn', cancelOn, 'absent for a pivot, which cannot be undone');
       host.step(call, name, action, options);
     });
   return Object.assign(step, {
     version,
+    child: (name: string, definition: AnySaga, input?: unknown, options: ChildOptions<unknown> = {}) =>
+      createStepPromise((call) => {
+        checkStepName(name);
+        if (!isSaga(definition)) throw new InvalidOptionError('the child', definition, 'created by saga()');
+        const { id, undo } = checkOptionKeys('child', checkOptions('options', options), 'id undo', logging);
+        if (id !== undefined) checkName('id', id);
+        const child = { definition, id, input: encodeResult('the input', input, logging, definition.name) };
+        host.step(call, name, () => {}, undo === undefined ? {} : { undo }, child);
+      }),
     sleep: (name: string, ms: number) => createStepPromise((call) => host.wait(call, checkWait('sleep', name, ms))),
     event: (name: string, options: EventOptions = {}) =>
       createStepPromise((call) => {
@@ -65,7 +80,7 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
       }),
     continueAsNew: (input: unknown) =>
       createStepPromise(() => host.continueAsNew(encodeResult('the input', input, logging))),
-  }) as WorkflowStep;
+  }) as ParentStep;
 }
 
 /**

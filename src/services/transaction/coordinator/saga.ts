@@ -2,6 +2,7 @@ import { sharedWeakMap } from '../../../base/core/copies.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import {
+  checkBoolean,
   checkFunction,
   checkList,
   checkNumber,
@@ -54,6 +55,15 @@ export interface StepOptions {
    * @defaultValue none
    */
   readonly isFinal?: (error: unknown) => boolean;
+  /**
+   * The names of the events that cancel the step. Once such an event is in the inbox, the step's signal aborts, and it
+   * rejects with code `cancelled`; `details.event` is the event's name. If it may have had an effect, it is compensated
+   * as after a timeout. The event stays in the inbox, and cancels further steps, until `select` takes it. A pivot cannot
+   * be cancelled.
+   *
+   * @defaultValue none
+   */
+  readonly cancelOn?: readonly string[];
 }
 
 /** Options of a step that is a function. */
@@ -67,6 +77,16 @@ export interface FunctionStepOptions<Result> extends StepOptions {
    * @param result - what the step returned; `undefined` if that is not known
    */
   readonly undo?: (result: Result | undefined, context: StepContext) => unknown;
+}
+
+/** Options of `step.child`. */
+export interface ChildOptions<Result> extends Pick<FunctionStepOptions<Result>, 'undo'> {
+  /**
+   * The id of the child's transaction, for `send` and the operator; at most 128 characters.
+   *
+   * @defaultValue the step's idempotency key, such as `order-1/ship`
+   */
+  readonly id?: string;
 }
 
 /**
@@ -106,9 +126,8 @@ export interface SagaStep extends Step {
    * `Promise.race` leaves its event to the next call. Any other earlier wait for the name must have ended, or have been
    * called together with this one; otherwise the transaction needs attention.
    *
-   * Prefer {@link WorkflowStep.select}. A lost race is not detected beside or inside an `async` function, a
+   * @deprecated Use {@link WorkflowStep.select}. A lost race is not detected beside or inside an `async` function, a
    * `Promise.all` or a second race, and a promise that has already resolved wins over older events.
-   *
    * @throws TimeoutError if the wait times out. Unless you catch it, the transaction aborts.
    */
   readonly event: <Value = unknown>(name: string, options?: EventOptions) => Promise<Value>;
@@ -133,7 +152,8 @@ export interface VersionedStep<Input = unknown> extends SagaStep {
 export interface WorkflowStep<Input = unknown> extends VersionedStep<Input> {
   /**
    * Takes the oldest event with one of the given names from the inbox, and waits if there is none. Resolves with `null`
-   * on a timeout. Each call takes an event whether or not you await it, so do not pass it to `Promise.race`.
+   * on a timeout. Each call takes an event whether or not you await it, so do not pass it to `Promise.race`: use
+   * the option `cancelOn` of a step.
    *
    * @throws ClosedError after `closeInbox`
    */
@@ -148,6 +168,29 @@ export interface WorkflowStep<Input = unknown> extends VersionedStep<Input> {
    * opens the inbox again.
    */
   readonly closeInbox: <Events = Record<string, unknown>>() => Promise<SagaEvent<Events>[]>;
+}
+
+/** The `step` argument of a saga's function: a {@link WorkflowStep} that also runs child sagas. */
+export interface ParentStep<Input = unknown> extends WorkflowStep<Input> {
+  /**
+   * Starts another saga exactly once, and resolves with its result. The parent holds no slot while it waits, and does not
+   * end before its children. Some process must `work` on the child's saga.
+   *
+   * If the parent aborts, it first aborts its running children and waits for them. A child that has committed, or is
+   * past its pivot, is compensated by the option `undo`.
+   *
+   * @throws TransactionAbortedError if the child was aborted. Unless you catch it, the parent aborts too.
+   * @throws QuorateError with code `id-reused` if another transaction has the child's id
+   */
+  readonly child: {
+    <Result>(name: string, child: Saga<undefined, Result>): Promise<Result>;
+    <ChildInput, Result>(
+      name: string,
+      child: Saga<ChildInput, Result>,
+      input: NoInfer<ChildInput>,
+      options?: ChildOptions<Result>,
+    ): Promise<Result>;
+  };
 }
 
 /** Options of `Coordinator.send`. */
@@ -224,12 +267,24 @@ export interface SagaVersionOptions {
   readonly version?: number;
 }
 
+/** Options of {@link saga} for the errors of its own code. */
+export interface SagaBugOptions {
+  /**
+   * Whether an unexpected error of the function pauses the transaction instead of aborting it. The transaction then
+   * needs attention, and continues once a fixed function is deployed. Only a step's error, a `FinalError`, a class in
+   * `errors`, the saga's timeout or an operator aborts it.
+   *
+   * @defaultValue `false`: the transaction aborts, and that is reported
+   */
+  readonly pauseOnBug?: boolean;
+}
+
 /** A saga definition. Made by {@link saga}. */
 export interface Saga<Input = unknown, Result = unknown> {
   readonly name: string;
   /** The function that runs the steps. */
   readonly run: (step: Step, input: Input) => Result | Promise<Result>;
-  readonly options: Required<SagaOptions> & SagaErrorOptions & SagaVersionOptions;
+  readonly options: Required<SagaOptions> & SagaErrorOptions & SagaVersionOptions & SagaBugOptions;
 }
 
 /** Any {@link Saga}. */
@@ -246,11 +301,11 @@ export type AnySaga = Saga<any, any>;
  */
 export function saga<Input, Result>(
   name: string,
-  run: (step: WorkflowStep<Input>, input: Input) => Result | Promise<Result>,
-  options: SagaOptions & SagaErrorKeys & SagaVersionOptions = {},
+  run: (step: ParentStep<Input>, input: Input) => Result | Promise<Result>,
+  options: SagaOptions & SagaErrorKeys & SagaVersionOptions & SagaBugOptions = {},
 ): Saga<Input, Result> {
   const checked = checkOptions('options', options);
-  checkOptionKeys('saga', checked, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors version');
+  checkOptionKeys('saga', checked, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors version pauseOnBug');
   const { timeoutMs = Infinity, attentionAfter = 10 } = checked;
   const { firstPauseMs = defaultUpTo(100, checked.maxPauseMs), maxPauseMs = Math.max(60_000, firstPauseMs) } = checked;
   const { version } = checked;
@@ -265,6 +320,7 @@ export function saga<Input, Result>(
       maxPauseMs: checkNumber('maxPauseMs', maxPauseMs, { min: firstPauseMs }),
       attentionAfter: checkNumber('attentionAfter', attentionAfter, { min: 1 }),
       ...(version !== undefined && { version }),
+      ...(checked.pauseOnBug !== undefined && { pauseOnBug: checkBoolean('pauseOnBug', checked.pauseOnBug) }),
       ...(checked.errors !== undefined && { errors: checkErrorClasses(checked.errors) }),
     },
   });

@@ -60,7 +60,14 @@ export class StepFactory {
   failureOf(step: ExecutedStep, cause: unknown, order: number): StoredStepOutcome {
     const { label, effect } = step;
     const error = { ...storedError(cause), step: label, thrown: StepErrorCodec.of(this.#definition).store(cause) };
-    const outcome: StoredStepOutcome = { error, hadEffect: effect !== 'none', effect, order, ...this.metadataOf(step) };
+    const outcome: StoredStepOutcome = {
+      error,
+      hadEffect: effect !== 'none',
+      effect,
+      order,
+      slot: step.options.cancelOn && step.slot,
+      ...this.metadataOf(step),
+    };
     return JSON.parse(JSON.stringify(outcome)) as StoredStepOutcome;
   }
 }

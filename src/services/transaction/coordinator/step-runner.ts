@@ -3,20 +3,27 @@
  * estimate of whether the step has taken effect, which later decides whether to compensate it. Times named `...AgeMs`
  * count from the transaction's creation.
  */
-import { isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError, TimeoutError, type Outcome } from '../../../base/core/errors.js';
 import { afterEffects, isUsersOwn } from '../../../base/core/outcome.js';
-import { runObserved, sleepInBackground, withAnySignal, withTimeout } from '../../../base/waiting/index.js';
-import { fullReasonOf } from '../../../io/sql/errors.js';
+import {
+  runObserved,
+  sleepInBackground,
+  unlessAborted,
+  withAnySignal,
+  withTimeout,
+} from '../../../base/waiting/index.js';
+import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { alwaysCancelled, firstCalls, kindOf, type JointWork } from '../branch.js';
 import { BEGIN } from '../records.js';
+import { Children } from './children.js';
 import { isUninitialized } from './compat.js';
 import { checkResponse, effectOfError, isNonRetryable } from './errors.js';
 import { EarlyCompensations, type CompensationHost } from './early-compensations.js';
-import type { Interruption } from './execution-end.js';
 import type { StepBeginRecord } from './history.js';
 import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
+import type { Backoff } from './paused-steps.js';
 import { encodeResult } from './results.js';
 import type { AnySaga, StepContext } from './saga.js';
 import {
@@ -26,12 +33,14 @@ import {
   hasTimeout,
   MAX_IN_MEMORY_WAIT_MS,
   isPivot,
+  isInterruptible,
   mayHaveHappened,
   stepBackoffMs,
   type Effect,
   type ExecutedStep,
 } from './step.js';
 import { traceStep } from './traced.js';
+import type { Waits } from './waits.js';
 
 /** The parts of an `Execution` that the step runner uses. */
 export interface StepRunnerHost extends CompensationHost {
@@ -39,10 +48,9 @@ export interface StepRunnerHost extends CompensationHost {
   mayAttempt(): boolean;
   /** Whether the transaction has aborted, and no longer waits for its running steps. */
   isAbandoned(): boolean;
-  /**
-   * The longest backoff that must be waited out in this process because steps hold open database transactions, or 0.
-   */
-  holdMs(): number;
+  readonly waits: Waits;
+  /** Stops counting a step as running until its backoff, or else its child, has ended. */
+  pause(step: ExecutedStep, backoff?: Backoff): Promise<void>;
   /** Whether the saga function is waiting for exactly one step. */
   awaitsSingleStep(): boolean;
   /** Releases the claim on the transaction until its next attempt, once no other step is running. */
@@ -54,13 +62,14 @@ export interface StepRunnerHost extends CompensationHost {
 
 /** Runs the steps of a saga, with retries and timeouts. */
 export class StepRunner {
+  readonly children: Children;
   readonly #definition: AnySaga;
   readonly #ledger: SagaLedger;
   readonly #settings: CoordinatorSettings;
   readonly #host: StepRunnerHost;
   readonly #compensations: EarlyCompensations;
-  /** The steps whose backoff is too long to wait out in memory, with their begin records. */
-  readonly #stepsInBackoff = new Map<ExecutedStep, StepBeginRecord>();
+  /** Aborts when an event cancels the step. */
+  readonly #cancellations = new Map<ExecutedStep, AbortSignal>();
 
   constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings, host: StepRunnerHost) {
     this.#definition = definition;
@@ -68,25 +77,15 @@ export class StepRunner {
     this.#settings = settings;
     this.#host = host;
     this.#compensations = new EarlyCompensations(definition, ledger, settings, host);
-  }
-
-  /** A request to suspend the saga if any step is in a long backoff, otherwise `null`. */
-  get backoffInterruption(): Interruption | null {
-    const [step] = this.#stepsInBackoff.keys();
-    return step === undefined ? null : { type: 'retry-later', attempts: step.attempts, problem: step.problem! };
+    this.children = new Children(ledger, settings, {
+      ...host,
+      begin: (step, beginRecord) => (this.#begin(step, beginRecord), ledger.flush()),
+      childEnding: (label) => host.waits.inbox.childEnding(label),
+    });
   }
 
   startCompensations(): void {
     this.#compensations.startDue();
-  }
-
-  /** Retries the steps whose backoff has ended while parallel steps kept the saga in memory. */
-  retryDue(): void {
-    for (const [step, beginRecord] of [...this.#stepsInBackoff]) {
-      if (step.retryAtAgeMs! > this.#ledger.ageMs) continue;
-      this.#stepsInBackoff.delete(step);
-      void this.#host.track(() => this.run(step, beginRecord));
-    }
   }
 
   /**
@@ -101,24 +100,38 @@ export class StepRunner {
     // An attempt interrupted by a crash may have succeeded, so one extra attempt is allowed to find out.
     if (step.attempts > maxAttempts && step.effect === 'unanswered' && ledger.state === 'open') {
       const message = `${step.attempts} attempts have failed or were interrupted, for example by a crash`;
+      step.isUnexpectedFailure = true;
       return host.onStepFailed(step, new QuorateError('failed', message, { outcome: 'unknown' }));
     }
     if (!host.mayAttempt()) return;
-    const failed = this.#compensations.dueBefore(step);
+    const failed = step.child && this.children.hasBegun(step) ? [] : this.#compensations.dueBefore(step);
     if (failed.length > 0 && !(await this.#compensateBefore(step, failed))) return;
+    if (step.child !== undefined) return this.children.run(step, beginRecord);
+    if (step.options.cancelOn === undefined) return this.#runAttempts(step, beginRecord);
+    const cancellation = new AbortController();
+    this.#cancellations.set(step, cancellation.signal);
+    await host.waits.watchForCancellation(step, ({ name, slot }) => {
+      cancellation.abort(Object.assign(cancellationError(step, name), { slot }));
+      host.waits.paused.resume(step);
+    });
+    await this.#runAttempts(step, { ...beginRecord, cancelOn: step.options.cancelOn });
+    host.waits.stopWatching(step);
+  }
+
+  async #runAttempts(step: ExecutedStep, beginRecord: StepBeginRecord): Promise<void> {
+    const [ledger, host] = [this.#ledger, this.#host];
     if (hasTimeout(step)) this.#setDeadline(step);
     const backoffLeftMs = Math.min((step.retryAtAgeMs ?? 0) - ledger.ageMs, this.#remainingMs(step));
-    if (backoffLeftMs > MAX_IN_MEMORY_WAIT_MS && !this.#mustWaitInMemory(step))
-      return void this.#stepsInBackoff.set(step, beginRecord);
-    if (backoffLeftMs > 0) await this.#backOff(backoffLeftMs);
+    if (backoffLeftMs > 0) await this.#backOff(step, backoffLeftMs);
+    if (this.#isCancelled(step)) return this.#failStopped(step);
     // Set if the step can share one database transaction with the coordinator's own records.
-    const jointWork = isPivot(step) || hasTimeout(step) ? null : ledger.jointWorkOf(step.branch);
+    const jointWork = isPivot(step) || isInterruptible(step) ? null : ledger.jointWorkOf(step.branch);
     if (jointWork === null || ledger.isResumed)
       this.#begin(step, { ...beginRecord, untilAgeMs: step.untilAgeMs ?? undefined });
     else if (step.cause !== undefined) ledger.forceStateWrite();
     await ledger.flush();
     while (host.mayAttempt()) {
-      if (this.#remainingMs(step) <= 0) return this.#timeOut(step);
+      if (this.#isStopped(step)) return this.#failStopped(step);
       const previousEffect = step.effect;
       const context = this.#createContext(step);
       if (previousEffect === 'none' && !ledger.history.mayHaveUnrecordedSteps) firstCalls.add(context);
@@ -129,35 +142,34 @@ export class StepRunner {
       } catch (error) {
         if (error instanceof ClaimLostError || error instanceof NotCommittedError) throw error;
         if (host.signal.aborted) return; // the abort may be the only cause of the error
-        const isRefusal = isNonRetryable(error) || step.options.isFinal?.(error) === true;
-        const effect = greaterEffect(effectOfError(error, isRefusal), leastEffectOf(step, error));
-        // If the service rejected this attempt, it probably also rejected an earlier attempt whose response was lost.
-        // That is not certain enough for a step that cannot be undone, so the effect is only lowered to `possible`.
-        step.effect = greaterEffect(isRefusal && previousEffect === 'unanswered' ? 'possible' : previousEffect, effect);
-        if (!isRefusal && this.#remainingMs(step) <= 0) return this.#timeOut(step);
-        step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
-        if (this.#postponeIfStarting(step, error, isRefusal)) return;
-        if (++step.attempts >= maxAttempts || isRefusal)
-          return host.onStepFailed(step, afterEffects(isPassedOn(step, error), error));
-        await ledger.ensureCreated(); // store the transaction, so that retries resume after a crash
-        const retryAfterMs = requestedDelayMs(error);
-        const delayMs = Math.min(Math.max(this.#backoffMs(step.attempts), retryAfterMs), this.#remainingMs(step));
-        step.retryAtAgeMs = ledger.ageMs + (delayMs > MAX_IN_MEMORY_WAIT_MS ? delayMs : retryAfterMs);
-        const isStuck = step.attempts >= this.#definition.options.attentionAfter;
-        const isLong = delayMs > Math.max(MAX_IN_MEMORY_WAIT_MS, host.holdMs());
-        if ((isStuck || isLong) && !this.#mustWaitInMemory(step))
-          return void this.#stepsInBackoff.set(step, beginRecord);
-        await this.#backOff(delayMs);
+        if (!(await this.#prepareRetry(step, error, previousEffect))) return;
       }
     }
   }
 
-  /**
-   * Whether to wait out the backoff in memory instead of suspending the saga. Suspending first waits for parallel steps
-   * to end, which could use up this step's timeout. It also waits for compensations, which may hang.
-   */
-  #mustWaitInMemory(step: ExecutedStep): boolean {
-    return (hasTimeout(step) && !this.#host.awaitsSingleStep()) || this.#compensations.isSlow;
+  /** Handles a failed attempt. Resolves with `true` after the backoff, or with `false` if there is no retry. */
+  async #prepareRetry(step: ExecutedStep, error: unknown, previousEffect: Effect): Promise<boolean> {
+    const [ledger, { maxAttempts = Infinity }] = [this.#ledger, step.options];
+    if (error === this.#cancellations.get(step)?.reason && this.#isCancelled(step)) return true;
+    const isRefusal = isNonRetryable(error) || step.options.isFinal?.(error) === true;
+    const effect = greaterEffect(effectOfError(error, isRefusal), leastEffectOf(step, error));
+    // If the service rejected this attempt, it probably also rejected an earlier attempt whose response was lost.
+    // That is not certain enough for a step that cannot be undone, so the effect is only lowered to `possible`.
+    step.effect = greaterEffect(isRefusal && previousEffect === 'unanswered' ? 'possible' : previousEffect, effect);
+    if (!isRefusal && this.#isStopped(step)) return (this.#failStopped(step), false);
+    step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
+    if (this.#postponeIfStarting(step, error, isRefusal)) return false;
+    if (++step.attempts >= maxAttempts || isRefusal) {
+      step.isUnexpectedFailure = !isRefusal || isProgrammingError(error);
+      this.#host.onStepFailed(step, afterEffects(isPassedOn(step, error), error));
+      return false;
+    }
+    await ledger.ensureCreated(); // store the transaction, so that retries resume after a crash
+    const retryAfterMs = requestedDelayMs(error);
+    const delayMs = Math.min(Math.max(this.#backoffMs(step.attempts), retryAfterMs), this.#remainingMs(step));
+    step.retryAtAgeMs = ledger.ageMs + (delayMs > MAX_IN_MEMORY_WAIT_MS ? delayMs : retryAfterMs);
+    await this.#backOff(step, delayMs, { isStuck: step.attempts >= this.#definition.options.attentionAfter });
+    return true;
   }
 
   /** @returns whether `step` may run */
@@ -178,28 +190,44 @@ export class StepRunner {
     return hasTimeout(step) ? step.untilAgeMs! - this.#ledger.ageMs : Infinity;
   }
 
-  #timeOut(step: ExecutedStep): void {
+  #isCancelled(step: ExecutedStep): boolean {
+    return this.#cancellations.get(step)?.aborted === true;
+  }
+
+  /** Whether the step was cancelled or has timed out. */
+  #isStopped(step: ExecutedStep): boolean {
+    return this.#remainingMs(step) <= 0 || this.#isCancelled(step);
+  }
+
+  #failStopped(step: ExecutedStep): void {
     const { label, options, effect, problem } = step;
     const outcome = mayHaveHappened(effect) ? 'unknown' : 'failed';
+    const cancellation = this.#cancellations.get(step)?.reason as Cancellation | undefined;
+    step.slot = cancellation?.slot;
+    if (cancellation)
+      return this.#host.onStepFailed(step, cancellationError(step, cancellation.details.event, outcome));
     const cause = problem === undefined ? {} : { cause: new Error(problem) };
     step.untilAgeMs = null;
     this.#host.onStepFailed(step, new TimeoutError(`the step ${label}`, options.timeoutMs!, { outcome, ...cause }));
   }
 
-  /** Calls a step, and stops waiting for it at its deadline. */
+  /** Calls a step, and stops waiting for it at its deadline or cancellation. */
   #runWithDeadline(step: ExecutedStep, context: StepContext): unknown {
-    if (!hasTimeout(step)) return step.branch.run(context);
+    if (!isInterruptible(step)) return step.branch.run(context);
     const limit = { clock: this.#settings.clock, timeoutMs: this.#remainingMs(step), what: `the step ${step.label}` };
-    return withTimeout({ ...limit, letsProcessExit: true }, (timeout) =>
-      withAnySignal([context.signal, timeout], async (signal) => {
+    const cancellation = this.#cancellations.get(step);
+    const running = withTimeout({ ...limit, letsProcessExit: true }, (timeout) =>
+      withAnySignal([context.signal, timeout, cancellation], async (signal) => {
         const timedContext = { ...context, signal };
         if (firstCalls.has(context)) firstCalls.add(timedContext);
         const result = await step.branch.run(timedContext);
-        if (timeout.aborted) step.result = result;
-        if (timeout.aborted && step.hasOutcome) await this.#compensations.onLateSuccess(step, 'timeout');
+        const gaveUpAfter = timeout.aborted ? 'timeout' : this.#isCancelled(step) && 'cancellation';
+        if (gaveUpAfter) step.result = result;
+        if (gaveUpAfter && step.hasOutcome) await this.#compensations.onLateSuccess(step, gaveUpAfter);
         return result;
       }),
     );
+    return unlessAborted(running, cancellation);
   }
 
   /**
@@ -239,8 +267,8 @@ export class StepRunner {
     this.#ledger.forceStateWrite();
   }
 
-  async #backOff(delayMs: number): Promise<void> {
-    await sleepInBackground(this.#settings.clock, delayMs, this.#host.signal);
+  async #backOff(step: ExecutedStep, delayMs: number, { isStuck = false } = {}): Promise<void> {
+    if (!this.#isCancelled(step)) await this.#host.pause(step, { untilAgeMs: this.#ledger.ageMs + delayMs, isStuck });
     if (!this.#host.mayAttempt()) return;
     this.#ledger.forceStateWrite(); // the transaction may have been aborted during the backoff
     await this.#ledger.flush();
@@ -347,6 +375,22 @@ export class StepRunner {
   #createContext({ label }: ExecutedStep): StepContext {
     return createStepContext(this.#ledger.id, label, '', this.#host.signal);
   }
+}
+
+type Cancellation = QuorateError & { readonly details: { readonly event: string }; readonly slot?: number };
+
+function cancellationError({ label }: ExecutedStep, event: string, outcome: Outcome = 'unknown'): Cancellation {
+  const error = new QuorateError('cancelled', `the step ${label} was cancelled by the event ${event}`, { outcome });
+  return Object.assign(error, { details: { event } });
+}
+
+/** Whether a final error says that a call or a statement is malformed, and not that a service has refused it. */
+function isProgrammingError(error: unknown): boolean {
+  return (
+    isQuorateError(error, 'invalid-option') ||
+    isQuorateError(error, 'unknown-option') ||
+    classifySqlError(error) === 'missing'
+  );
 }
 
 /** The least effect that a failed attempt is assumed to have had. */

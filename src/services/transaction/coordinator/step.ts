@@ -3,6 +3,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { backOffMs } from '../../../base/waiting/index.js';
 import { decideRetry } from '../../../base/waiting/retry-decision.js';
 import type { Branch, RecallingBranch } from '../branch.js';
+import type { ChildCall } from './children.js';
 import type { FunctionStepOptions, SagaOptions, StepContext } from './saga.js';
 
 /**
@@ -59,11 +60,15 @@ export interface ExecutedStep extends StepProgress {
   readonly hasOtherKind: boolean;
   /** The last step whose outcome the saga function received before it called this step. */
   readonly cause: ExecutedStep | undefined;
+  /** Set for a call of `step.child`. */
+  child?: ChildCall | undefined;
   hasOutcome: boolean;
+  /** Whether the step has failed without a refusal, a timeout or a cancellation. */
+  isUnexpectedFailure?: boolean;
   result?: unknown;
   /** Whether the saga function reacted to this outcome: it called a step, returned, continued as new or threw. */
   wasOutcomeActedOn: boolean;
-  /** For a `step.event` call: the position, in that event's queue, of the event that it consumed. */
+  /** The position, in its queue, of the event that a `step.event` call has consumed, or that has cancelled the step. */
   slot?: number | undefined;
 }
 
@@ -76,6 +81,11 @@ export function causesOf(step: ExecutedStep | undefined): ExecutedStep[] {
 
 export function hasTimeout({ options: { timeoutMs = Infinity } }: ExecutedStep): boolean {
   return timeoutMs < Infinity;
+}
+
+/** Whether the saga may stop waiting for the step while it still runs. */
+export function isInterruptible(step: ExecutedStep): boolean {
+  return hasTimeout(step) || step.options.cancelOn !== undefined;
 }
 
 export function isPivot({ traits }: ExecutedStep): boolean {

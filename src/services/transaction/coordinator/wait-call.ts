@@ -47,12 +47,18 @@ export function checkWait(type: 'sleep' | 'event', name: string, ms: number): Wa
  * @throws InvalidOptionError
  */
 export function checkSelect({ events, timeoutMs = Infinity, untilAgeMs = Infinity }: SagaSelectOptions): Wait {
-  const names = [...new Set(Array.isArray(events) ? (events as string[]) : [])];
-  if (names.length === 0 || names.length > MAX_SELECTED)
-    throw new InvalidOptionError('events', events, `a list of 1 to ${MAX_SELECTED} event names`);
-  for (const name of names) checkStepName(name, 'an event');
+  const names = checkEventNames('events', events);
   const [ms, maxAgeMs] = [checkLimit('timeoutMs', timeoutMs), checkLimit('untilAgeMs', untilAgeMs)];
   return { type: 'select', name: 'inbox', ms, events: names, maxAgeMs };
+}
+
+/** Returns the names without duplicates. @throws InvalidOptionError */
+export function checkEventNames(option: string, events: readonly string[]): string[] {
+  const names = [...new Set(Array.isArray(events) ? (events as string[]) : [])];
+  if (names.length === 0 || names.length > MAX_SELECTED)
+    throw new InvalidOptionError(option, events, `a list of 1 to ${MAX_SELECTED} event names`);
+  for (const name of names) checkStepName(name, 'an event');
+  return names;
 }
 
 function checkLimit(option: string, ms: number): number {

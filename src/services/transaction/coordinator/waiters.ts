@@ -105,11 +105,11 @@ export class ResultWaiters {
   }
 }
 
-function abortError(
+export function abortError(
   id: string,
   { error, isUnknown, leavesEffects }: StoredResult,
   definition: AnySaga | undefined,
-): Error {
+): TransactionAbortedError {
   if (error === undefined) return new TransactionAbortedError(id, 'it was settled');
   const outcome = isUnknown || leavesEffects ? 'unknown' : 'failed';
   const aborted = markRefusal(

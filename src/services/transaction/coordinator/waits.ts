@@ -3,12 +3,14 @@ import type { Cancel } from '../../../base/core/clock.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import { BEGIN } from '../records.js';
+import { childRecordNames } from './children.js';
 import { EventCalls } from './compat-event-calls.js';
 import { withSlot, eventRecordName, timesOut, type QueuedEvent } from './events.js';
 import type { EventRef, StepBeginRecord, StoredEvent } from './history.js';
 import { SagaInbox } from './inbox.js';
 import type { SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
+import { PausedSteps } from './paused-steps.js';
 import type { ExecutedStep } from './step.js';
 import type { WaitCall } from './wait-call.js';
 
@@ -26,16 +28,23 @@ interface OpenWait extends WaitCall {
 }
 
 /**
- * The sleeps and events that one run of a function waits for. All times are measured from the transaction's creation.
+ * The sleeps, events, backoffs and children that one run of a function waits for. All times are measured from the transaction's creation.
  */
 export class Waits {
   readonly inbox: SagaInbox;
   readonly eventCalls: EventCalls;
+  readonly paused: PausedSteps;
   readonly #ledger: SagaLedger;
   readonly #settings: CoordinatorSettings;
   readonly #host: WaitsHost;
   #openWaits: OpenWait[] = [];
+  /** The steps that an event can cancel, with the function that cancels each. */
+  readonly #cancellable = new Map<ExecutedStep, (event: QueuedEvent) => void>();
+  /** The record names of the events that have cancelled a step. */
+  readonly #cancellations = new Set<string>();
   #needsCheck = false;
+  #stepsNeedCheck = false;
+  #isCheckingSteps = false;
   #isChecking = false;
   #isClosed = false;
   #cancelTimer: Cancel | undefined;
@@ -44,6 +53,7 @@ export class Waits {
     this.#ledger = ledger;
     this.#settings = settings;
     this.#host = host;
+    this.paused = new PausedSteps(settings.clock, () => ledger.ageMs);
     this.eventCalls = new EventCalls(ledger, settings);
     this.inbox = new SagaInbox(ledger, this.eventCalls.takenSlots);
   }
@@ -63,20 +73,32 @@ export class Waits {
     return Math.max(Math.ceil(first - this.#ledger.ageMs), 0);
   }
 
-  /** The names of the records that would end a wait. */
+  /** The names of the records that would end a wait or a step. */
   get wakeOn(): string[] {
+    return [...this.#waitRecordNames, ...this.#stepRecordNames];
+  }
+
+  get #stepRecordNames(): string[] {
+    const events = new Set([...this.#cancellable.keys()].flatMap(({ options }) => options.cancelOn!));
+    return [...this.#nextRecordNames([...events]), ...childRecordNames(this.paused.parents, this.#ledger.token)];
+  }
+
+  #nextRecordNames(events: readonly string[]): string[] {
     const { inbox } = this;
+    return events.filter((name) => !inbox.isClosed(name)).map((name) => eventRecordName(name, inbox.nextSlot(name)));
+  }
+
+  get #waitRecordNames(): string[] {
     return this.#openWaits.flatMap((wait) => {
-      const names = (wait.type === 'event' ? [wait.name] : (wait.events ?? [])).filter((name) => !inbox.isClosed(name));
-      return names.map((name) =>
-        eventRecordName(name, wait.type === 'event' ? this.#slotFor(wait) : inbox.nextSlot(name)),
-      );
+      if (wait.type !== 'event') return this.#nextRecordNames(wait.events ?? []);
+      return this.inbox.isClosed(wait.name) ? [] : eventRecordName(wait.name, this.#slotFor(wait));
     });
   }
 
   /** Whether the function awaits any of the open waits. */
   get areAwaited(): boolean {
-    return this.#openWaits.some(({ events, promise }) => events !== undefined || promise.isUsed);
+    const hasChildren = !this.paused.isEmpty && this.paused.parents.length > 0;
+    return hasChildren || this.#openWaits.some(({ events, promise }) => events !== undefined || promise.isUsed);
   }
 
   /** Whether the saga has waited for an event, or has been sent one. */
@@ -86,7 +108,7 @@ export class Waits {
 
   /** The record names of the events that the saga function has read. */
   readRecords(): ReadonlySet<string> {
-    return new Set([...this.inbox.deliveredEvents, ...this.eventCalls.readRecords()]);
+    return new Set([...this.inbox.deliveredEvents, ...this.#cancellations, ...this.eventCalls.readRecords()]);
   }
 
   /** Drops a wait that has ended, or that a later one has replaced. */
@@ -128,7 +150,7 @@ export class Waits {
       };
       ledger.add(BEGIN + step.label, { ...beginRecord, wait: stored });
     }
-    if (type === 'close') return this.#take(step, await this.inbox.close(this.eventCalls.names));
+    if (type === 'close') return this.#take(step, await this.inbox.close(this.eventCalls.names).finally(this.notify));
     this.inbox.listen(events ?? []);
     this.#openWaits.push({ ...wait, untilAgeMs: stored.untilAgeMs ?? Infinity });
     this.#needsCheck = true;
@@ -137,9 +159,73 @@ export class Waits {
 
   /** Signals that an event may have been stored, or a deadline may have passed. */
   readonly notify = (): void => {
-    this.#needsCheck = true;
+    this.#needsCheck = this.#stepsNeedCheck = true;
     this.#host.wake();
   };
+
+  /**
+   * Calls `cancel` once the inbox has an event of the step's option `cancelOn`, which may be before this resolves.
+   *
+   * @throws ClaimLostError; NotCommittedError
+   */
+  async watchForCancellation(step: ExecutedStep, cancel: (event: QueuedEvent) => void): Promise<void> {
+    const { cancelOn = [] } = step.options;
+    this.inbox.listen(cancelOn);
+    if (this.inbox.oldest(cancelOn) === undefined) await this.#refreshIfStored(this.#nextRecordNames(cancelOn));
+    this.#cancellable.set(step, cancel);
+    this.#cancelSteps();
+  }
+
+  /** Counts the event that has cancelled a step as read. */
+  markCancellation(event: string, slot: number): void {
+    this.#cancellations.add(eventRecordName(event, slot));
+  }
+
+  stopWatching(step: ExecutedStep): void {
+    this.#cancellable.delete(step);
+  }
+
+  /** Whether it is time to call {@link checkSteps}. */
+  get mayEndStep(): boolean {
+    return this.#stepsNeedCheck && !this.#isCheckingSteps && (this.#cancellable.size > 0 || !this.paused.isEmpty);
+  }
+
+  /** Cancels the steps whose event is stored, and resumes those whose child has ended. @throws as {@link begin} */
+  async checkSteps(): Promise<void> {
+    [this.#stepsNeedCheck, this.#isCheckingSteps] = [false, true];
+    await this.#refreshIfStored(this.#stepRecordNames);
+    this.#isCheckingSteps = false;
+    this.#updateSteps();
+  }
+
+  #updateSteps(): void {
+    if (this.#isClosed) return;
+    this.#cancelSteps();
+    for (const step of this.paused.parents) if (this.inbox.childEnding(step.label)) this.paused.resume(step);
+  }
+
+  #cancelSteps(): void {
+    for (const [step, cancel] of this.#cancellable) {
+      const event = this.inbox.oldest(step.options.cancelOn!);
+      if (event !== undefined && this.#cancellable.delete(step)) cancel(event);
+    }
+  }
+
+  /** Reads the history only if it has one of these records, which is much cheaper to ask. */
+  async #refreshIfStored(wakeOn: readonly string[]): Promise<void> {
+    const [ledger, { store }] = [this.#ledger, this.#settings];
+    if (wakeOn.length === 0) return;
+    await ledger.flush();
+    const ask = async (): Promise<boolean> => (await store.woken?.([{ id: ledger.id, wakeOn }]))?.length !== 0;
+    if (await ledger.callStore(ask)) await this.#refresh();
+  }
+
+  /** A read for one purpose may show the records of another, whose names then leave `wakeOn`. */
+  async #refresh(): Promise<void> {
+    await this.inbox.refresh();
+    this.#needsCheck ||= !this.#isChecking;
+    this.#updateSteps();
+  }
 
   /**
    * Completes the wait whose event or deadline occurred first, if any. A race therefore has the same winner however
@@ -156,7 +242,9 @@ export class Waits {
     // Skip reading the store if a cached event already ends a wait. Any event that the read could add is newer.
     const isKnown = first !== undefined && this.#eventFor(first)?.result !== undefined;
     if (this.#openWaits.some(({ type }) => type !== 'sleep')) {
-      await (isKnown ? this.#ledger.flush() : this.inbox.refresh());
+      const isPoll = this.#openWaits.every(({ type, ms }) => type === 'select' && ms === 0);
+      if (isKnown) await this.#ledger.flush();
+      else await (isPoll ? this.#refreshIfStored(this.#waitRecordNames) : this.#refresh());
       first = this.#firstEnded(isKnown ? -Infinity : ageMs);
     }
     if (this.#isClosed) return;
@@ -207,6 +295,7 @@ export class Waits {
 
   close(): void {
     this.#isClosed = true;
+    this.paused.close();
     this.#cancelTimer?.();
   }
 }

@@ -50,6 +50,10 @@ export interface TransactionRecord {
     /** The time until the wait ends, in milliseconds; `null` for an event without a timeout. */
     readonly endsInMs: number | null;
   }[];
+  /** The transaction and step that started this child saga. `TransactionOperator` adds this field; stores do not. */
+  readonly parent?: { readonly id: string; readonly step: string };
+  /** The child sagas of the current run. `TransactionOperator` adds this field; stores do not. */
+  readonly children?: readonly { readonly id: string; readonly step: string; readonly hasEnded: boolean }[];
 }
 
 /** The result of a step of a transaction. */

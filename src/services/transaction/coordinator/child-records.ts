@@ -1,0 +1,47 @@
+/** The stored links between a child saga and its parent. See `children.ts`. */
+import { isQuorateError } from '../../../base/core/errors.js';
+import { CHILD_ENDED, CHILD_WAKE } from '../records.js';
+import { hasEnded, type TransactionRecord, type TransactionStore } from '../store/store.js';
+import { changeTransaction, isSuspended } from './requests.js';
+
+type Parent = NonNullable<TransactionRecord['parent']>;
+
+/** How a child has ended. */
+export interface ChildEnding {
+  readonly state: 'committed' | 'aborted';
+  /** The encoded result or error. */
+  readonly output: string;
+}
+
+const PARENT_FIELD = '{"parent":';
+
+/** Adds the parent to an encoded input. It is stored with the child's creation, and readers of the value ignore it. */
+export function withParent(input: string, parent: Parent): string {
+  return JSON.stringify({ parent, ...(JSON.parse(input) as object) });
+}
+
+export function parentOf(input: string): Parent | undefined {
+  return input.startsWith(PARENT_FIELD) ? (JSON.parse(input) as { readonly parent: Parent }).parent : undefined;
+}
+
+/** Parses the record that {@link tellParent} writes. */
+export function endingOf(record: string): ChildEnding {
+  const space = record.indexOf(' ');
+  return { state: record.slice(0, space) as ChildEnding['state'], output: record.slice(space + 1) };
+}
+
+/** Stores a child's ending with its parent, and wakes the parent. It is safe to repeat. */
+export async function tellParent(store: TransactionStore, { id, step }: Parent, ending: ChildEnding): Promise<void> {
+  const record = { name: CHILD_ENDED + step, value: `${ending.state} ${ending.output}` };
+  try {
+    const before = await changeTransaction(store, id, (parent) => {
+      if (hasEnded(parent.state)) return null;
+      const steps = [record, { name: CHILD_WAKE + parent.token, value: '' }];
+      return isSuspended(parent) ? { steps, dueInMs: 0 } : { steps };
+    });
+    if (before.owner !== null)
+      await changeTransaction(store, id, (parent) => (isSuspended(parent) ? { dueInMs: 0 } : null));
+  } catch (error) {
+    if (!isQuorateError(error, 'unknown-transaction')) throw error; // an operator has settled the parent long ago
+  }
+}

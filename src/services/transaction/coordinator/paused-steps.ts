@@ -1,0 +1,68 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { onDeadline } from '../../../base/waiting/index.js';
+import type { ExecutedStep } from './step.js';
+
+/** A step's wait before its next attempt. */
+export interface Backoff {
+  readonly untilAgeMs: number;
+  /** Whether the step needs attention, which only a release of the transaction records. */
+  readonly isStuck: boolean;
+}
+
+/**
+ * The steps that wait for their next attempt or for a child. Like a sleep, such a step does not count as running: it
+ * continues on time while the saga is in memory, and does not keep it there.
+ */
+export class PausedSteps {
+  readonly #clock: Clock;
+  readonly #ageMs: () => number;
+  readonly #backoffs = new Map<ExecutedStep, Backoff & { readonly cancel: Cancel; readonly resume: () => void }>();
+  readonly #children = new Map<ExecutedStep, () => void>();
+
+  constructor(clock: Clock, ageMs: () => number) {
+    this.#clock = clock;
+    this.#ageMs = ageMs;
+  }
+
+  get isEmpty(): boolean {
+    return this.#backoffs.size + this.#children.size === 0;
+  }
+
+  get hasBackoff(): boolean {
+    return this.#backoffs.size > 0;
+  }
+
+  /** The steps that wait for a child. */
+  get parents(): ExecutedStep[] {
+    return [...this.#children.keys()];
+  }
+
+  /** @param backoff - absent for the wait for a child, which only {@link resume} ends */
+  add(step: ExecutedStep, backoff: Backoff | undefined, resume: () => void): void {
+    if (backoff === undefined) return void this.#children.set(step, resume);
+    const cancel = onDeadline(this.#clock, backoff.untilAgeMs - this.#ageMs(), () => this.resume(step));
+    this.#backoffs.set(step, { ...backoff, cancel, resume });
+  }
+
+  resume(step: ExecutedStep): void {
+    const backoff = this.#backoffs.get(step);
+    const resume = backoff?.resume ?? this.#children.get(step);
+    backoff?.cancel();
+    this.#backoffs.delete(step);
+    this.#children.delete(step);
+    resume?.();
+  }
+
+  /** The step for whose retry the saga should be released: a stuck one, or the first if none is due within `limitMs`. */
+  stepToReleaseFor(limitMs: number): ExecutedStep | undefined {
+    if (!this.hasBackoff) return undefined;
+    const [backoffs, soonAgeMs] = [[...this.#backoffs], this.#ageMs() + limitMs];
+    const isDueSoon = backoffs.some(([, { untilAgeMs, isStuck }]) => !isStuck && untilAgeMs <= soonAgeMs);
+    return isDueSoon ? undefined : backoffs[0]![0];
+  }
+
+  /** Leaves the steps paused for good, as if the process had exited. */
+  close(): void {
+    for (const { cancel } of this.#backoffs.values()) cancel();
+  }
+}
