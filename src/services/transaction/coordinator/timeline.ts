@@ -11,6 +11,8 @@ import type { StoredResult } from './results.js';
 export interface TimelineEntry {
   readonly type: 'step' | 'sleep' | 'wait' | 'event' | 'compensation' | 'confirmation';
   readonly name: string;
+  /** The id of the child saga that a step has started. */
+  readonly child?: string;
   /**
    * `abandoned`: the saga went on without the outcome. `done or settled`: the transaction has ended, and the store does
    * not record whether an operator did the last work by hand.
@@ -44,8 +46,9 @@ export function timelineOf(transaction: TransactionHistory): TimelineEntry[] {
     return event === undefined ? [] : [eventEntry(event, 'read')];
   };
   const isRunning = transaction.state === 'open' || transaction.state === 'committing';
+  const children = new Map(history.children.map(({ step, id }) => [step, { child: id }]));
   const steps = labels.flatMap((label) => [
-    stepEntry(history, label, isRunning),
+    { ...stepEntry(history, label, isRunning), ...children.get(label) },
     ...eventsReadBy(history, label).flatMap(take),
   ]);
   const unreadEvents = Array.from(unread.values(), (event) => eventEntry(event, 'unread'));

@@ -41,7 +41,8 @@ export function listText(
 /** Formats a transaction and the results of its steps. */
 export function historyText(history: TransactionHistory): string {
   const { id, name, state, ageMs, attempts, problem, owner, dueInMs, input, output, steps, waits = [] } = history;
-  const isAsleep = waits.length > 0 && owner === null && attempts === 0 && (dueInMs ?? 0) > 0;
+  const children = (history.children ?? []).filter(({ hasEnded }) => !hasEnded);
+  const isAsleep = waits.length + children.length > 0 && owner === null && attempts === 0 && (dueInMs ?? 0) > 0;
   const fields = [
     ['id', id],
     ['name', name],
@@ -49,7 +50,9 @@ export function historyText(history: TransactionHistory): string {
     ['age', durationText(ageMs)],
     ['attempts', String(attempts)],
     ...(problem === null ? [] : [['problem', problem]]),
+    ...(history.parent === undefined ? [] : [['parent', history.parent.id]]),
     ...waits.map((wait) => ['waits for', waitText(wait)]),
+    ...(dueInMs === null ? [] : children.map((child) => ['waits for', `child ${child.id}`])),
     ...(dueInMs === null || isAsleep ? [] : [['next', nextText(owner, dueInMs)]]),
     ['input', input],
     ...(output === null ? [] : [['output', output]]),

@@ -3,9 +3,9 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { CommitNode } from '../../../services/transaction/commit/node.js';
 import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.js';
 import { listStuckFirst, operatorStores } from '../../../services/transaction/coordinator/operator.js';
-import type { TransactionCount, TransactionRecord } from '../../../services/transaction/store/store.js';
+import type { TransactionCount } from '../../../services/transaction/store/store.js';
 import type { Part, PartArgument } from '../part.js';
-import { toTransactionRow, transactionViews } from '../views/transactions.js';
+import { toTransactionRow, transactionViews, type TransactionRow } from '../views/transactions.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 import { formatWarning, EngineReader, type EngineView } from './engine-reader.js';
 
@@ -19,7 +19,7 @@ const MAX_OVERDUE_MS = 60_000;
 export interface TransactionsView extends EngineView {
   readonly counts: readonly TransactionCount[];
   /** Stuck transactions first, then the oldest. Input and output are omitted because they may be private. */
-  readonly transactions: readonly Omit<TransactionRecord, 'input' | 'output'>[];
+  readonly transactions: readonly TransactionRow[];
 }
 
 type TransactionsData = Omit<TransactionsView, keyof EngineView>;

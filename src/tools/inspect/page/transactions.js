@@ -87,11 +87,12 @@ function transactionButtons({ id, state, attempts, problem, dueInMs }, button) {
  * @param {TransactionRow} transaction
  * @param {number} readAt
  */
-function describeWait({ waits, owner, dueInMs }, readAt) {
+function describeWait({ waits, openChildren, attempts, owner, dueInMs }, readAt) {
   const until = (/** @type {number | null} */ ms) => (ms === null ? '' : ` until ${formatTimestamp(readAt + ms)}`);
   if (waits) return waits.map(({ type, name, endsInMs }) => `${type} ${name}${until(endsInMs)}`).join('; ');
   if (dueInMs === null) return '';
   if (dueInMs <= 0) return 'a coordinator';
+  if (openChildren && attempts === 0) return openChildren === 1 ? 'a child saga' : `${round(openChildren)} child sagas`;
   return owner === null ? `a retry${until(dueInMs)}` : 'a running step';
 }
 
@@ -117,14 +118,15 @@ export function renderTransactionPage({ transactions, next }, context) {
  * @param {ViewContext} context
  */
 export function renderTransaction(transaction, { route: { part }, button }) {
-  const { id, name, state, attempts, timeline, omittedEntries } = transaction;
+  const { id, name, state, attempts, parent, timeline, omittedEntries } = transaction;
   const startedAt = Date.now() - transaction.ageMs;
-  const entries = timeline.map((entry) => renderTimelineEntry(entry, startedAt));
+  const entries = timeline.map((entry) => renderTimelineEntry(entry, startedAt, part));
   return [
     renderTitle('Saga', id, ...transactionButtons(transaction, button)),
     renderFacts({
       Name: name,
       State: link({ part, view: 'transactions', state }, state),
+      Parent: parent !== undefined && link({ part, view: 'transaction', id: parent.id }, parent.id),
       Started: formatTimestamp(startedAt),
       'Waits for': describeWait(transaction, Date.now()),
       'Failed attempts': attempts > 0 && round(attempts),
@@ -144,8 +146,9 @@ export function renderTransaction(transaction, { route: { part }, button }) {
 /**
  * @param {TransactionDetails['timeline'][number]} entry
  * @param {number} startedAt
+ * @param {string} part
  */
-function renderTimelineEntry({ type, name, status, attempts = 0, ageMs, error, value }, startedAt) {
+function renderTimelineEntry({ type, name, child, status, attempts = 0, ageMs, error, value }, startedAt, part) {
   const notes = [
     status,
     attempts > 0 && `${round(attempts)} failed ${attempts === 1 ? 'attempt' : 'attempts'}`,
@@ -154,8 +157,8 @@ function renderTimelineEntry({ type, name, status, attempts = 0, ageMs, error, v
   return element(
     'li',
     { 'data-status': status },
-    `${capitalize(type)} `,
-    element('bdi', {}, name),
+    child === undefined ? `${capitalize(type)} ` : 'Child saga ',
+    element('bdi', {}, child === undefined ? name : link({ part, view: 'transaction', id: child }, name)),
     ' ',
     element('small', {}, notes.filter(Boolean).join(', ')),
     [error, value].map((text) => text && element('pre', {}, text)),

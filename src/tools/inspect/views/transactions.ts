@@ -36,7 +36,10 @@ const MAX_VALUE_LENGTH = 2000;
 const MAX_LISTED = 1000;
 
 /** A transaction in a list. */
-export type TransactionRow = Omit<TransactionRecord, 'input' | 'output'>;
+export interface TransactionRow extends Omit<TransactionRecord, 'input' | 'output' | 'children'> {
+  /** How many child sagas have not ended. Absent if there are none. */
+  readonly openChildren?: number;
+}
 
 /** A page of transactions. `next` is the parameter `after` of the next page. */
 export interface TransactionPage {
@@ -139,6 +142,7 @@ async function findTransaction(store: TransactionStore, { query }: ViewRequest):
 
 /** Converts a transaction to a row for the page. Omits its input, output and steps, which may be private. */
 export function toTransactionRow(transaction: TransactionRecord & { readonly steps?: unknown }): TransactionRow {
-  const { input: _input, output: _output, steps: _steps, problem, ...record } = transaction;
-  return { ...record, problem: problem && truncate(problem) };
+  const { input: _input, output: _output, steps: _steps, problem, children = [], ...record } = transaction;
+  const openChildren = children.filter(({ hasEnded }) => !hasEnded).length;
+  return { ...record, problem: problem && truncate(problem), ...(openChildren > 0 && { openChildren }) };
 }
