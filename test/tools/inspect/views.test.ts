@@ -134,6 +134,17 @@ describe('saga views', () => {
     ).toEqual(['item', 'read 0', 'item', 'read 1', 'pay or cancel', 'read 2']);
   });
 
+  it('link a parent and its child', async () => {
+    const { app, view, runSeconds } = await openIncident();
+    const ship = saga('ship', (step) => step.select({ events: ['collected'] }));
+    const parent = saga('parent', (step) => step.child('ship', ship));
+    app.sagas.work([parent, ship]);
+    await app.sagas.start(parent, 'p');
+    await runSeconds(3);
+    expect(await view('sagas/transaction?id=p')).toMatchObject({ openChildren: 1, timeline: [{ child: 'p/ship' }] });
+    expect(await view('sagas/transaction?id=p/ship')).toMatchObject({ parent: { id: 'p' } });
+  });
+
   it('hide inputs and step results without a token', async () => {
     const { app, get, runSeconds } = await openIncident({});
     app.sagas.work([order]);

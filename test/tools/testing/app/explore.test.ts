@@ -1,4 +1,5 @@
 import { exploreFaults, openTestApp } from 'quorate/app/testing';
+import { saga } from 'quorate/transaction';
 import { expect, it, vi } from 'vitest';
 
 const openWorld = () => openTestApp({ members: ['a'] }, (app) => void app.jobs.queue('mails').work(() => {}));
@@ -124,4 +125,19 @@ it('no fault is injected after `withFaults` has returned', async () => {
     await world.runOn('a', () => {});
   }
   await expect(exploreFaults(scenario)).rejects.toMatchObject({ code: 'simulation-failed' });
+});
+
+it('`exploreFaults` strikes the steps of child sagas', async () => {
+  const shipTwo = (isIdempotent: boolean) => async () => {
+    const parcels: string[] = [];
+    const book = ({ key }: { key: string }) => void ((isIdempotent && parcels.includes(key)) || parcels.push(key));
+    const ship = saga('ship', (step) => step('book', book));
+    const order = saga('order', (step) => Promise.all([step.child('a', ship), step.child('b', ship)]));
+    await using world = await openTestApp({ members: ['a'] }, (app) => void app.sagas.work([order, ship]));
+    await world.withFaults(() => world.client().sagas.start(order, 'o'));
+    expect(parcels.sort()).toEqual(['o/a/book', 'o/b/book']);
+  };
+  const { points, covered } = await exploreFaults(shipTwo(true));
+  expect(covered).toBe(points);
+  await expect(exploreFaults(shipTwo(false))).rejects.toThrow('the step book of ship');
 });
