@@ -15,11 +15,11 @@ import { StalledClockGuard } from './stalled-clock.js';
 import { createScheduleSnapshot, readPage } from './stored.js';
 import { isoOf, timingOf } from './timing.js';
 
-/** The most due schedules that are advanced at once. */
+/** How many due schedules are advanced at once. */
 const BATCH_SIZE = 32;
 
 /** The backoff of a worker while another one keeps advancing the due schedules first. */
-const RACE_BACK_OFF = { backoffMs: 100, maxBackoffMs: 1000 };
+const RACE_BACK_OFF = { ...STANDBY_DELAY, maxBackoffMs: 4000 };
 
 /** A temporary error is reported only after this many consecutive failures. */
 const REPORT_AFTER_FAILURES = 20;
@@ -39,11 +39,9 @@ export class ScheduleDispatcher {
   readonly #lastReportedProblems = new Map<string, string>();
   /**
    * Whether another worker was first to add the last scheduled job. If so, this worker reduces contention by polling
-   * slightly later.
+   * slightly later and reading only one schedule.
    */
   #isStandby = false;
-  /** Starts at 1 and grows while this worker wins every race, since all workers read the same due schedules. */
-  #batchSize = 1;
   #lostRaces = 0;
   readonly #stalledClock = new StalledClockGuard();
 
@@ -82,12 +80,11 @@ export class ScheduleDispatcher {
   async #dispatch(): Promise<number> {
     const { clock, engine, random } = this.#link;
     const { now, schedules, nextAt } = await this.#link.attempt(this.#signal, (signal) =>
-      engine.dueSchedules!(this.#rules.name, this.#batchSize, { signal }),
+      engine.dueSchedules!(this.#rules.name, this.#isStandby ? 1 : BATCH_SIZE, { signal }),
     );
     let waitMs = 0;
     if (schedules.length > 0) {
-      const advanced = await Promise.all(schedules.map((stored) => this.#advance(stored, now)));
-      this.#isStandby = advanced.includes(false);
+      this.#isStandby = !(await this.#advanceAll(schedules, now));
       this.#lostRaces = this.#isStandby ? this.#lostRaces + 1 : 0;
       // A wake-up must not end this backoff, since each change by the winner causes one.
       if (this.#isStandby)
@@ -95,10 +92,21 @@ export class ScheduleDispatcher {
     } else {
       this.#lostRaces = 0;
       waitMs = Math.max((nextAt ?? Infinity) - now, this.#stalledClock.minWaitMs(now));
+      if (this.#isStandby) waitMs += backOffMs(STANDBY_DELAY, 1, random);
     }
-    const isWinning = !this.#isStandby && schedules.length > 0;
-    this.#batchSize = isWinning ? Math.min(4 * this.#batchSize, BATCH_SIZE) : 1;
-    return waitMs + (this.#isStandby ? backOffMs(STANDBY_DELAY, 1, random) : 0);
+    return waitMs;
+  }
+
+  /**
+   * All workers read the same due schedules, so the race for the first one decides which worker advances the others.
+   * Returns `false` if this worker lost that race.
+   */
+  async #advanceAll([first, ...others]: readonly StoredSchedule[], now: number): Promise<boolean> {
+    const advancing = this.#advance(first!, now);
+    // A schedule that fails must not hold up the others.
+    if (!(await advancing.catch(() => true))) return false;
+    await Promise.all([advancing, ...others.map((stored) => this.#advance(stored, now))]);
+    return true;
   }
 
   /**

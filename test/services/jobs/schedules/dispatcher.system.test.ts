@@ -45,6 +45,18 @@ describe('a worker-run schedule', () => {
     expect(reads.mock.calls.length).toBeLessThan(7);
   });
 
+  it('costs about one write per slot, even when eight workers find 70 schedules due', async () => {
+    const { clock, replica, slots, changes, jump, slowDown } = await withManySchedules(69);
+    await replica().pause();
+    jump(DAY);
+    slowDown();
+    changes.mockClear();
+    for (let count = 0; count < 8; count++) replica().work(() => {});
+    await clock.run(2000);
+    expect(slots).toHaveLength(70);
+    expect(changes.mock.calls.length).toBeLessThan(100);
+  });
+
   it.each([
     [3500, seconds(1, 3), []],
     [MINUTE, [MINUTE], ['slot-missed']],

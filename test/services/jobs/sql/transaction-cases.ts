@@ -183,6 +183,20 @@ export function transactionCases(here: DatabaseFixture): void {
     expect((await queue.get('a'))?.input).toBe('new');
   });
 
+  it('sums a bounded number of size rows per add in a long loop', async () => {
+    const { queue, transact } = await setUp();
+    let rowsSummed = 0;
+    await transact(async (query) => {
+      const counted: Query = async (text, values) => {
+        const rows = await query(text, values);
+        rowsSummed += Number(rows[0]?.['parts'] ?? 0);
+        return rows;
+      };
+      for (let count = 0; count < 300; count++) await queue.add('', { query: counted });
+    });
+    expect(rowsSummed).toBeLessThan(300 * 50);
+  });
+
   it('keeps `maxJobs` in a long loop of adds', async () => {
     const { queue, transact } = await setUp({ maxJobs: 130 });
     let count = 0;
