@@ -45,7 +45,8 @@ const ROWS: readonly Row[] = [
   { name: 'Consul', needs: 'consul', start: engines.consul, store: 1 },
   { name: 'ZooKeeper', needs: 'zookeeper', start: engines.zookeeper, store: 1, isNotified: true },
   { name: 'Kafka', needs: 'kafka', start: engines.kafka, streams: 'unmeasured' },
-  { name: 'the embedded engines', start: engines.embedded, store: 1, streams: 5 },
+  // The 20 watches renew their requests together every 30 s, and that burst can fall within the 20 s that are measured.
+  { name: 'the embedded engines', start: engines.embedded, store: 1.5, streams: 5 },
 ];
 
 const HISTORY = budget(2000, 100_000);
