@@ -280,7 +280,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'branch-prepared': withUnknownOutcome(REFUSED), // The branch is already prepared, and cannot run again. Begin another transaction.
   'checked-too-early': REFUSED, // A check discarded the half message before its transaction began. Send it with a new id, or raise `checkAfterMs`.
   'commit-pending': OTHER, // This node is already committing that transaction. Wait for the first call.
-  'commit-unknown': withUnknownOutcome(OTHER), // The connection was lost during COMMIT. Check whether the data was written before you retry.
+  'commit-unknown': withUnknownOutcome(OTHER), // The connection was lost during COMMIT, or no node has a record of it. Check whether the data was written before you retry.
   'database-unavailable': OTHER, // There is no connection to the database. `cause` says why.
   decided: REFUSED, // The decision to commit or abort has already been made. Retry the transaction, or settle it manually.
   'decision-log-missing': withUnknownOutcome(BROKEN), // An open transaction needs its decision log. Restore the `decisions` option.

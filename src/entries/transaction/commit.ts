@@ -17,7 +17,12 @@ export type {
 } from '../../services/transaction/commit/protocol.js';
 export { DecisionTable, replicatedDecisions } from '../../services/transaction/commit/replicated-decisions.js';
 export type { DecisionAnswer } from '../../services/transaction/commit/replicated-decisions.js';
-export { CommitNode, type CommitNodeEvents, type CommitNodeStatus } from '../../services/transaction/commit/node.js';
+export {
+  CommitNode,
+  type CommitCallOptions,
+  type CommitNodeEvents,
+  type CommitNodeStatus,
+} from '../../services/transaction/commit/node.js';
 export type { CommitNodeOptions } from '../../services/transaction/commit/node-options.js';
 export { CommitOperator } from '../../services/transaction/commit/operator.js';
 export type { CommitNodeReport, CommitOperatorOptions } from '../../services/transaction/commit/operator.js';

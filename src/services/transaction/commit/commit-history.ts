@@ -38,3 +38,9 @@ export function findInHistory<Value>(
 export function historyEntries<Value>(history: CommitHistory<Value> = emptyHistory()): [string, Value][] {
   return [...Object.entries(history.older), ...Object.entries(history.recent)];
 }
+
+/** Whether a record has no keys. */
+export function isEmpty(record: object): boolean {
+  for (const _ in record) return false;
+  return true;
+}

@@ -6,6 +6,7 @@ import { BaseMachine } from '../../../base/core/base-machine.js';
 import type { Input } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkNumber } from '../../../base/core/options.js';
+import { isEmpty } from './commit-history.js';
 import type { HeuristicOutcome, Vote } from './participant.js';
 import type { CommitCommand, CommitOutput, JournalLost } from './protocol.js';
 
@@ -140,11 +141,6 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
     for (const role of roles) role.onRetryRound();
     timers.round = Infinity;
   }
-}
-
-function isEmpty(record: object): boolean {
-  for (const _ in record) return false;
-  return true;
 }
 
 /**

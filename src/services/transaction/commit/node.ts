@@ -1,7 +1,7 @@
 import { copyData } from '../../../base/core/copy-data.js';
 import { ClosedError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
+import { checkBoolean, checkOptionKeys } from '../../../base/core/options.js';
 import { reporter, warn, type Report } from '../../../base/core/report.js';
 import { systemSeed } from '../../../base/core/system.js';
 import { holdProcessUntil } from '../../../base/waiting/index.js';
@@ -16,7 +16,8 @@ import type { Requests } from '../../../io/requests/request.js';
 import { CommitJournal, requireSameProtocol } from './journal.js';
 import { checkParticipants, checkTransaction } from './names.js';
 import { resolveCommitNodeOptions, type CommitNodeOptions, type ResolvedCommitNodeOptions } from './node-options.js';
-import { serveOperators } from './operator.js';
+import { askForOutcome, serveOperators } from './operator.js';
+import { searchOutcome, type KnownOutcome } from './outcome-search.js';
 import { outcomeOf, recordOutcome, type Outcomes } from './outcomes.js';
 import type { CommitDecision } from './participant.js';
 import type {
@@ -46,6 +47,18 @@ export interface CommitNodeEvents {
   problem: [problem: CommitProblem];
   /** The node's journal failed. Reopen the node. Without a listener or `onError` the error is uncaught. */
   failed: [error: unknown];
+}
+
+/** Options of {@link CommitNode.commit}. */
+export interface CommitCallOptions extends CallOptions {
+  /**
+   * Set this if an earlier call may have started the transaction. The call then starts nothing. It asks this node and
+   * the participants for the decision, and waits while one of them is in doubt or unreachable. If none has a record, it
+   * rejects with `commit-unknown`.
+   *
+   * @defaultValue false: a transaction that the nodes have forgotten counts as new, and can wrongly return `aborted`
+   */
+  readonly retry?: boolean | undefined;
 }
 
 /** The current status of a {@link CommitNode}. */
@@ -122,6 +135,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const submit = (command: CommitCommand): void => this.#driver.command(command);
     this.#retries = new BackgroundRetries(clock);
     this.#resource = new ResourceManager(participant, journal, this.#retries, submit, report);
+    // With a lost journal, prepared work is aborted even if other participants have committed.
+    if (!journal.wasEmpty) this.#resource.addPrepared(preparedTransactions);
     const { decisions } = protocol;
     this.#recorder = decisions ? new DecisionRecorder(decisions, this.#retries, submit, report) : null;
     const machine = protocol.create(transport.id, state, systemSeed());
@@ -140,7 +155,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError, options),
     });
     try {
-      this.#operatorRequests = serveOperators(this, options);
+      this.#operatorRequests = serveOperators(this, options, (transaction) => this.#knownOutcome(transaction));
     } catch (error) {
       this.#driver.close();
       throw error;
@@ -151,7 +166,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   /**
    * Commits a transaction whose participants have done their work. Resolves with the decision once it is durable:
    * `committed` if all voted yes, otherwise `aborted`. The participants then carry out the decision, even after
-   * failures. After an unknown outcome, call it again on any node, with the same name and participants.
+   * failures. After an unknown outcome, call it again on any node, with the same name and participants, and `retry`.
    *
    * @param transaction - the transaction's name. Use the same name on all participants, and never reuse it
    * @param participants - the nodes that take part
@@ -159,11 +174,15 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * @throws QuorateError with outcome `failed` if this call did not start the commit. The code is `overloaded`,
    * `closed`, or `commit-pending` if this node is already committing this transaction. With outcome `unknown`, the
    * transaction may still commit. The code is then `timeout`, or `closed` or `node-failed` if the node stopped during
-   * the call
+   * the call, or `commit-unknown` if no node has a record of a `retry`
    */
-  async commit(transaction: string, participants: Iterable<NodeId>, options?: CallOptions): Promise<CommitDecision> {
+  async commit(
+    transaction: string,
+    participants: Iterable<NodeId>,
+    options?: CommitCallOptions,
+  ): Promise<CommitDecision> {
     this.#driver.requireOpen();
-    checkOptionKeys('commit', options, 'signal', this.#options);
+    checkOptionKeys('commit', options, 'signal retry', this.#options);
     if (this.#lifetime.isStopping) throw new ClosedError('the node');
     const command = {
       type: 'commit',
@@ -171,8 +190,10 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       attempt: systemSeed(),
       participants: checkParticipants(participants),
     } as const;
+    const isRetry = checkBoolean('retry', options?.retry ?? false);
     if (this.#calls.has(transaction)) throw pendingError(transaction);
     const begin = (call: OpenCall<CommitDecision>): void => {
+      if (isRetry) return this.#beginRetry(transaction, command.participants, call);
       this.#calls.add(transaction, call);
       this.#driver.command(command);
     };
@@ -182,7 +203,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   /**
    * Looks up how a transaction ended, without starting it or contacting other nodes. A node knows the commits in which
    * it voted yes, among its last 10,000 transactions in any role. It also knows the last 10,000 results of its `commit`
-   * since it opened, so call this before a late retry, which can wrongly return `aborted`.
+   * since it opened. To ask the other participants too, call `commit` with `retry`.
    *
    * @returns `unknown` if the transaction is undecided, or this node has no record of it. It may have committed
    * @throws InvalidOptionError
@@ -255,6 +276,36 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   /** Closes the node, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#lifetime.dispose(this);
+  }
+
+  #beginRetry(transaction: string, participants: readonly NodeId[], call: OpenCall<CommitDecision>): void {
+    const { transport, clock } = this.#options;
+    const ended = new AbortController();
+    const { signal } = ended;
+    this.#calls.add(transaction, {
+      deadline: call.deadline,
+      resolve: (decision) => (ended.abort(), call.resolve(decision)),
+      reject: (reason) => (ended.abort(), call.reject(reason)),
+    });
+    const ask = (id: NodeId): Promise<KnownOutcome> =>
+      id === transport.id
+        ? this.#knownOutcome(transaction)
+        : askForOutcome(this.#operatorRequests!, id, transaction, signal);
+    // Once this call has ended, a later call may wait under the same name.
+    const takeCall = () => (signal.aborted ? undefined : this.#calls.take(transaction));
+    searchOutcome({ transaction, nodes: new Set([transport.id, ...participants]), clock, signal, ask }).then(
+      (decision) => takeCall()?.resolve(decision),
+      (error: unknown) => takeCall()?.reject(error),
+    );
+  }
+
+  /**
+   * This node's answer to a retry. It reports an abort only at first hand: the node has told a caller so, or has rolled
+   * back prepared work. Other records of an abort may come from an attempt that began after the commit was forgotten.
+   */
+  async #knownOutcome(transaction: string): Promise<KnownOutcome> {
+    const withoutCommit = outcomeOf(this.#commitResults, transaction) ?? this.#resource.knownOutcome(transaction);
+    return (await this.outcome(transaction)) === 'committed' ? 'committed' : withoutCommit;
   }
 
   #deliver(output: CommitOutput | JournalLost): void {

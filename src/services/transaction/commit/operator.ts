@@ -9,6 +9,8 @@ import { groupChannelName } from '../../../io/driver/group.js';
 import { openRequests, type Requests } from '../../../io/requests/request.js';
 import type { ResolvedCommitNodeOptions } from './node-options.js';
 import type { CommitNode, CommitNodeStatus } from './node.js';
+import { checkTransaction, decision as parseDecision } from './names.js';
+import type { KnownOutcome } from './outcome-search.js';
 import type { CommitDecision } from './participant.js';
 import type { WaitingTransaction } from './protocol.js';
 import type { Settlement } from './settlements.js';
@@ -43,12 +45,17 @@ const channelOf = (transport: Transport, group: string): Channel =>
   transport.channel(groupChannelName(group, 'operator'));
 
 /**
- * Serves the report and settle requests of a {@link CommitOperator}. Any peer that may take part in the protocol may
- * send them.
+ * Serves the report and settle requests of a {@link CommitOperator}, and those of {@link askForOutcome}. Any peer that
+ * may take part in the protocol may send them.
  */
-export function serveOperators(node: CommitNode, options: ResolvedCommitNodeOptions): Requests {
+export function serveOperators(
+  node: CommitNode,
+  options: ResolvedCommitNodeOptions,
+  knownOutcome: (transaction: string) => Promise<KnownOutcome>,
+): Requests {
   const handler = async (body: unknown): Promise<unknown> => {
     const { type, transaction, decision, reason } = Object(body) as Readonly<Record<string, unknown>>;
+    if (type === 'outcome') return knownOutcome(checkTransaction(transaction));
     if (type === 'settle') {
       await node.settle(transaction as string, decision as CommitDecision, reason as string);
       return null;
@@ -61,6 +68,20 @@ export function serveOperators(node: CommitNode, options: ResolvedCommitNodeOpti
     ...pickOptions(options, 'clock onError log'),
     handler,
   });
+}
+
+/** Asks another node how a transaction ended. */
+export async function askForOutcome(
+  requests: Requests,
+  node: NodeId,
+  transaction: string,
+  signal: AbortSignal,
+): Promise<KnownOutcome> {
+  const reply = await requests.request(node, { type: 'outcome', transaction }, { signal });
+  // Version 1.0.0 answers with its report, which has no outcomes.
+  const { inDoubt } = Object(reply) as { readonly inDoubt?: unknown };
+  if (reply === 'pending' || (Array.isArray(inDoubt) && inDoubt.includes(transaction))) return 'pending';
+  return parseDecision(reply) ?? 'unknown';
 }
 
 /** Inspects and settles the transactions of `CommitNode`s from another process, over a transport that reaches them. */

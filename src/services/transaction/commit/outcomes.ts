@@ -5,7 +5,7 @@
  * because a participant votes no on a transaction that it has already finished. So every role looks a transaction up
  * here before treating it as new. A transaction that is not found has an unknown outcome; it did not necessarily abort.
  */
-import { addToHistory, emptyHistory, findInHistory, type CommitHistory } from './commit-history.js';
+import { addToHistory, emptyHistory, findInHistory, isEmpty, type CommitHistory } from './commit-history.js';
 import type { CommitDecision } from './participant.js';
 
 /** The part of a protocol's state that outlives its transactions. Each history is bounded separately. */
@@ -25,6 +25,11 @@ export interface Outcomes {
 export function outcomeOf({ remembered, aborted, witnessed }: Outcomes, name: string): CommitDecision | undefined {
   if (findInHistory(aborted, name) !== undefined) return 'aborted';
   return findInHistory(remembered, name) === undefined ? findInHistory(witnessed, name) : 'committed';
+}
+
+/** Whether the histories may have evicted a commit. */
+export function mayHaveForgotten({ remembered, witnessed }: Outcomes): boolean {
+  return [remembered, witnessed].some((history) => history !== undefined && !isEmpty(history.older));
 }
 
 /** Records an outcome that the protocol relies on this node to remember. The first outcome of a name wins. */

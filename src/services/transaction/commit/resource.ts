@@ -1,6 +1,8 @@
 import { asOneCall } from '../../../base/core/outcome.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { CommitJournal } from './journal.js';
+import type { KnownOutcome } from './outcome-search.js';
+import { outcomeOf, recordOutcome, type Outcomes } from './outcomes.js';
 import type { CommitDecision, Ending, HeuristicOutcome, Participant, Vote } from './participant.js';
 import { wrapError, type SubmitCommand, type BackgroundRetries, type ReportProblem } from './background-retries.js';
 import type { Settlement } from './settlements.js';
@@ -31,6 +33,10 @@ export class ResourceManager {
   readonly #callQueues = new Map<string, Promise<void>>();
   readonly #stuck = new Map<string, StuckTransaction>();
   readonly #retries: BackgroundRetries;
+  /** The transactions whose work is prepared. */
+  readonly #prepared = new Set<string>();
+  /** The most recent transactions whose prepared work was rolled back. No attempt can have committed them. */
+  readonly #rolledBack: Outcomes = {};
 
   constructor(
     participant: Participant,
@@ -51,10 +57,23 @@ export class ResourceManager {
     return [...this.#stuck.values()];
   }
 
+  /** Adds the transactions that the participant had prepared before a restart. */
+  addPrepared(transactions: readonly string[]): void {
+    for (const transaction of transactions) this.#prepared.add(transaction);
+  }
+
+  /** The outcome that the participant's work proves. Commits are left to the protocol's records. */
+  knownOutcome(transaction: string): KnownOutcome {
+    const isOpen = this.#prepared.has(transaction) || this.#callQueues.has(transaction);
+    return outcomeOf(this.#rolledBack, transaction) ?? (isOpen ? 'pending' : 'unknown');
+  }
+
   /** Calls the participant's `prepare`, and submits its vote. */
   prepare(transaction: string): void {
     this.#enqueue(transaction, async () => {
-      this.#submit({ type: 'voted', transaction, vote: await this.#voteOn(transaction) });
+      const vote = await this.#voteOn(transaction);
+      if (vote === 'yes') this.#prepared.add(transaction);
+      this.#submit({ type: 'voted', transaction, vote });
     });
   }
 
@@ -66,6 +85,8 @@ export class ResourceManager {
       const actualOutcome = await this.#call(transaction, settlement?.settled ?? decision);
       const heuristic = heuristicOf(actualOutcome ?? settlement?.settled, decision);
       this.#stuck.delete(transaction);
+      if (this.#prepared.delete(transaction) && decision === 'aborted')
+        recordOutcome(this.#rolledBack, transaction, decision);
       if (settlement?.decided === null) await this.#journal.addSettlement({ ...settlement, decided: decision });
       this.#submit({ type: 'ended', transaction, heuristic });
     };

@@ -53,13 +53,16 @@ export function rememberAbort(pc: PaxosCommit, name: string, { leader }: Roles):
   replay(state, record);
 }
 
-/** Marks the local work as ended. The original leader also persists a commit, for callers that retry after a crash. */
+/**
+ * Marks the local work as ended. Every voter persists the decision, even a read-only voter, which would otherwise take
+ * over after a restart. The original leader also persists a commit, for callers that retry after a crash.
+ */
 function finish(pc: PaxosCommit, tx: Transaction, heuristic: HeuristicOutcome | null): void {
   const { name: transaction, roles, vote } = tx;
   const decision = tx.decision!;
   tx.work = 'ended';
   tx.heuristic = heuristic;
-  if (vote !== 'yes' && (roles.leader !== pc.id || decision === 'aborted')) return;
+  if (vote === null && (roles.leader !== pc.id || decision === 'aborted')) return;
   tx.recorded = true;
   write(pc, { type: 'ended', transaction, roles, decision, heuristic });
 }

@@ -30,7 +30,7 @@ import { statusOf, type CommitProtocol } from '../commit/protocol.js';
 import { PaxosCommitMachine } from './machine.js';
 import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 import { MAX_ACCEPTORS, resolveOptions, type PaxosCommitOptions } from './options.js';
-import { initialState, paxosOutcome, recordsOf, replay, waitingTransactions, type PaxosCommitState } from './state.js';
+import { initialState, provenOutcome, recordsOf, replay, waitingTransactions, type PaxosCommitState } from './state.js';
 
 const ballotOrZero: Parse<Ballot | null> = (value) => (value === null ? null : parseBallot(value));
 const votes: Parse<Vote[]> = (value) => parseList(value, vote, MAX_PARTICIPANTS);
@@ -92,7 +92,7 @@ export function paxosCommit(
         outcome: decision,
       }),
     recordsOf,
-    outcome: paxosOutcome,
+    outcome: provenOutcome,
     status: (state) => statusOf(waitingTransactions(state, resolved.acceptors)),
   };
 }

@@ -2,7 +2,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { seedRandom, streamOf, type RandomState } from '../../../base/core/random.js';
 import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.js';
-import { outcomeOf, recordOutcome, recordWitnessed } from '../commit/outcomes.js';
+import { mayHaveForgotten, outcomeOf, recordOutcome, recordWitnessed } from '../commit/outcomes.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';
 import type { WaitingTransaction } from '../commit/protocol.js';
 import { emptyHistory, historyEntries, type CommitHistory } from '../commit/commit-history.js';
@@ -192,6 +192,15 @@ export function hasRememberedDecision(state: PaxosCommitState, name: string): bo
 /** The outcome of an open or finished transaction, if this node knows it. */
 export function paxosOutcome(state: PaxosCommitState, name: string): CommitDecision | undefined {
   return outcomeOf(state, name) ?? state.transactions[name]?.decision ?? undefined;
+}
+
+/**
+ * The outcome to report to a program. An acceptor that was away can take over a transaction that all others have
+ * committed and forgotten, and abort it. So an abort proves nothing on a node that may have forgotten the commit.
+ */
+export function provenOutcome(state: PaxosCommitState, name: string): CommitDecision | undefined {
+  const decision = paxosOutcome(state, name);
+  return decision === 'aborted' && mayHaveForgotten(state) ? undefined : decision;
 }
 
 /** Returns records that rebuild the durable part of the state. */

@@ -4,6 +4,7 @@ import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memo
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import {
   CommitNode,
+  type AnyCommitProtocol,
   type CommitNodeOptions,
   type Ending,
   type Participant,
@@ -84,4 +85,13 @@ export class Cluster {
     if (result === 'open') return Promise.race([settled, Promise.resolve().then(() => 'open' as const)]);
     return result;
   }
+}
+
+/** Opens four nodes, and waits until they are connected. */
+export async function openAll(protocol: AnyCommitProtocol) {
+  const cluster = new Cluster();
+  const open = (id: string) => cluster.open(id, { protocol });
+  const [a, b, c, d] = await Promise.all([open('a'), open('b'), open('c'), open('d')]);
+  await cluster.clock.run(100);
+  return { cluster, open, a, b, c, d };
 }

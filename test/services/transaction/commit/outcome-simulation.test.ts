@@ -13,3 +13,15 @@ it.each(Object.keys(CONFIGURATIONS) as Configuration[])(
   },
   budget(30_000, 600_000),
 );
+
+it.each(Object.keys(CONFIGURATIONS) as Configuration[])(
+  'no call with `retry` and no participant guesses an outcome in %s, while nodes forget their transactions',
+  async (configuration) => {
+    for (const seed of seedsFor(2, 250)) {
+      const { committed, violations } = await new OutcomeSimulation(configuration, seed, true).run();
+      expect(violations, `seed ${seed}`).toEqual([]);
+      expect(committed).toBeGreaterThan(10);
+    }
+  },
+  budget(30_000, 600_000),
+);

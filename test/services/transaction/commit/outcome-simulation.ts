@@ -15,6 +15,7 @@ import {
   type Participant,
 } from '../../../../src/entries/transaction/commit.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import type { Outcomes } from '../../../../src/services/transaction/commit/outcomes.js';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 /** The acceptors, or the nodes that have the decision log. The other nodes coordinate transactions too. */
@@ -53,10 +54,14 @@ export class OutcomeSimulation {
   readonly #violations: string[] = [];
   readonly #configuration: Configuration;
   readonly #random: () => number;
+  readonly #forgets: boolean;
+  readonly #states = new Map<NodeId, Outcomes>();
   /** Called when a node acts on a decision, which is the worst time for it to crash. */
   #onDecision: (id: NodeId) => void = () => {};
 
-  constructor(configuration: Configuration, seed: number) {
+  /** @param forgets - whether nodes evict their histories of commits, and all calls but the first set `retry` */
+  constructor(configuration: Configuration, seed: number, forgets = false) {
+    this.#forgets = forgets;
     this.#configuration = configuration;
     this.#random = seededRandom(seed);
   }
@@ -64,18 +69,19 @@ export class OutcomeSimulation {
   async run(): Promise<{ committed: number; answers: number; violations: string[] }> {
     for (const id of NODES) await this.#start(id);
     const names = Array.from({ length: TRANSACTIONS_PER_RUN }, (_, i) => `t${i}`);
-    const faults = [this.#crashNodes(), this.#cutLinks(), this.#cutLinks()];
+    const faults = [this.#crashNodes(), this.#cutLinks(), this.#cutLinks(), this.#evictHistories()];
     await Promise.all([...faults, ...names.map((name) => this.#transact(name)), this.#clock.run(12_000)]);
     const totals = { committed: 0, answers: 0, violations: this.#violations };
     const lastAnswers = Promise.all(names.map((name) => this.#commit(name)));
     await this.#clock.run(3000);
     for (const [i, last] of (await lastAnswers).entries()) {
+      for (const id of NODES) await Promise.all([this.#lookUp(id, names[i]!), this.#clock.run(0)]);
       const { works, answers } = this.#transactions.get(names[i]!)!;
       const states = new Set([...works.values(), ...answers]);
       states.delete('released');
       // Three-phase commit blocks if its participants split between the two quorums.
       const mayBlock = this.#configuration === 'three-phase commit' && states.has('prepared');
-      const isStuck = !mayBlock && (states.has('prepared') || last === undefined);
+      const isStuck = !mayBlock && (states.has('prepared') || (last === undefined && !this.#forgets));
       if (isStuck || (states.has('committed') && states.size > 1))
         this.#violations.push(`${names[i]}: ${JSON.stringify({ works: [...works], answers, isStuck })}`);
       totals.committed += Number(states.has('committed'));
@@ -98,21 +104,37 @@ export class OutcomeSimulation {
     this.#transactions.set(name, { works, answers });
     const calls = [0, 300, 2000].map(async (maxMs) => {
       await this.#delay(maxMs);
-      void this.#delay(60).then(async () => {
-        const outcome = await this.#running.get(this.#anyNode())?.node.outcome(name).catch(expectRefusal);
-        if (outcome !== undefined && outcome !== 'unknown') answers.push(outcome);
-      });
-      await this.#commit(name);
+      void this.#delay(60).then(() => this.#lookUp(this.#anyNode(), name));
+      await this.#commit(name, maxMs === 0);
     });
     await Promise.all(calls);
   }
 
-  async #commit(name: string): Promise<CommitDecision | undefined> {
+  async #lookUp(id: NodeId, name: string): Promise<void> {
+    const { works, answers } = this.#transactions.get(name)!;
+    if (this.#forgets && !works.has(id)) return; // a mere acceptor can abort a forgotten commit
+    const outcome = await this.#running.get(id)?.node.outcome(name).catch(expectRefusal);
+    if (outcome !== undefined && outcome !== 'unknown') answers.push(outcome);
+  }
+
+  async #commit(name: string, isFirst = false): Promise<CommitDecision | undefined> {
     const { works, answers } = this.#transactions.get(name)!;
     const node = this.#running.get(this.#anyNode())?.node;
-    const answer = await node?.commit(name, [...works.keys()]).catch(expectRefusal);
+    const answer = await node
+      ?.commit(name, [...works.keys()], { retry: this.#forgets && !isFirst })
+      .catch(expectRefusal);
     if (answer !== undefined) answers.push(answer);
     return answer;
+  }
+
+  /** Ages the histories every 300 ms, as 10,000 other commits would. */
+  async #evictHistories(): Promise<void> {
+    for (let i = 0; this.#forgets && i < 30; i++) {
+      await new Promise<void>((resolve) => void this.#clock.after(300, resolve));
+      for (const { remembered, witnessed } of this.#states.values())
+        for (const history of [remembered, witnessed])
+          if (history) Object.assign(history, { older: { ...history.recent, other: 'committed' }, recent: {} });
+    }
   }
 
   async #crashNodes(): Promise<void> {
@@ -148,13 +170,16 @@ export class OutcomeSimulation {
     let lastAppend = Promise.resolve();
     journal.append = (records) => (lastAppend = Promise.all([lastAppend, latency()]).then(() => append(records)));
     const transport = this.#network.transport(id);
+    const protocol: AnyCommitProtocol = CONFIGURATIONS[this.#configuration](id, this.#decisionLog(id, latency));
+    const state = protocol.initialState(id) as Outcomes;
+    this.#states.set(id, state);
     const node = await CommitNode.open({
       transport,
       journal,
       clock: this.#clock,
       callTimeoutMs: 2000,
       participant: this.#participant(id, latency),
-      protocol: CONFIGURATIONS[this.#configuration](id, this.#decisionLog(id, latency)),
+      protocol: { ...protocol, initialState: () => state },
       onError: (error) => void this.#violations.push(String(error)),
       log() {},
     });
@@ -214,6 +239,7 @@ export class OutcomeSimulation {
 }
 
 function expectRefusal(error: unknown): undefined {
-  if ((['timeout', 'closed', 'commit-pending'] as const).some((code) => isQuorateError(error, code))) return undefined;
+  if ((['timeout', 'closed', 'commit-pending', 'commit-unknown'] as const).some((code) => isQuorateError(error, code)))
+    return undefined;
   throw error;
 }

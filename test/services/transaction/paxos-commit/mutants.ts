@@ -127,8 +127,8 @@ export const paxosCommitMutants: readonly Mutant[] = [
     name: "Paxos Commit forgets the leader's commits in a crash",
     suite: machine,
     file: `${folder}/ending.ts`,
-    find: "if (vote !== 'yes' && (roles.leader !== pc.id || decision === 'aborted')) return;",
-    replace: "if (vote !== 'yes') return;",
+    find: "if (vote === null && (roles.leader !== pc.id || decision === 'aborted')) return;",
+    replace: 'if (vote === null) return;',
   },
   {
     name: 'Paxos Commit forgets a transaction before its leader has received the decision',

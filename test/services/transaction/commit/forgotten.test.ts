@@ -1,0 +1,96 @@
+import { describe, expect, it } from 'vitest';
+import {
+  paxosCommit,
+  threePhaseCommit,
+  twoPhaseCommit,
+  type AnyCommitProtocol,
+} from '../../../../src/entries/transaction/commit.js';
+import { openRequests } from '../../../../src/io/requests/request.js';
+import { groupChannelName } from '../../../../src/io/driver/group.js';
+import { openAll, type Cluster } from './cluster.js';
+
+const participants = ['a', 'b'];
+const retry = { retry: true };
+const NO_RECORD = { code: 'commit-unknown', outcome: 'unknown' };
+
+const callsFor = (cluster: Cluster, id: string): string[] =>
+  cluster.ledgers[id]!.calls.filter((call) => call.endsWith(' t'));
+
+describe.each<AnyCommitProtocol>([twoPhaseCommit(), threePhaseCommit(), paxosCommit({ acceptors: ['a', 'b', 'c'] })])(
+  'a call with `retry` in $name',
+  (protocol) => {
+    it('learns of a commit from one restarted participant', async () => {
+      const { cluster, open, a, b, c, d } = await openAll(protocol);
+      await cluster.within(5000, c.commit('t', participants));
+      for (const node of [a, b, c]) await cluster.crash(node);
+      const answer = d.commit('t', participants, retry);
+      expect(await cluster.within(1000, answer)).toBe('open');
+      await open('a');
+      expect(await cluster.within(1000, answer)).toBe('committed');
+    });
+
+    it('learns of an abort from a participant that had prepared', async () => {
+      const { cluster, c, d } = await openAll(protocol);
+      cluster.ledgers.b!.vote = 'no';
+      await cluster.within(5000, c.commit('t', participants));
+      expect(await cluster.within(100, d.commit('t', participants, retry))).toBe('aborted');
+    });
+
+    it('waits for participants that are in doubt after a crash of all nodes', async () => {
+      const { cluster, open, a, b, c, d } = await openAll(protocol);
+      c.commit('t', participants).catch(() => {});
+      await cluster.clock.run(1.5);
+      for (const node of [c, a, b]) await cluster.crash(node);
+      for (const id of participants) await open(id);
+      const answer = d.commit('t', participants, retry);
+      expect(await cluster.within(400, answer)).toBe('open');
+      await open('c');
+      const decision = await cluster.within(9000, answer);
+      expect(decision).toBe(cluster.ledgers.a!.committed.has('t') ? 'committed' : 'aborted');
+    });
+
+    it('starts nothing if no node has a record, so that a first call can follow', async () => {
+      const { cluster, c } = await openAll(protocol);
+      await expect(cluster.within(100, c.commit('t', participants, retry))).rejects.toMatchObject(NO_RECORD);
+      expect(callsFor(cluster, 'a')).toEqual([]);
+      expect(await cluster.within(100, c.commit('t', participants))).toBe('committed');
+    });
+
+    it('times out while a participant is unreachable, and then stops asking', async () => {
+      const { cluster, b, c } = await openAll(protocol);
+      await cluster.crash(b);
+      await expect(cluster.within(11_000, c.commit('t', participants, retry))).rejects.toMatchObject({
+        code: 'timeout',
+        outcome: 'unknown',
+      });
+      let requests = 0;
+      const channel = cluster.network.transport('b').channel(groupChannelName(protocol.name, 'operator'));
+      openRequests(channel, { clock: cluster.clock, handler: () => requests++ });
+      await cluster.clock.run(1000);
+      expect(requests).toBe(0);
+    });
+  },
+);
+
+it('a call with `retry` waits while a node of 1.0.0 is in doubt, and takes no decision from its report', async () => {
+  const { cluster, c } = await openAll(twoPhaseCommit());
+  const report = { inDoubt: ['t'], stuck: [], waiting: [], settlements: [] };
+  const channel = cluster.network.transport('old').channel(groupChannelName('two-phase-commit', 'operator'));
+  openRequests(channel, { clock: cluster.clock, handler: () => report });
+  const answer = c.commit('t', ['a', 'old'], retry);
+  expect(await cluster.within(1000, answer)).toBe('open');
+  report.inDoubt = [];
+  await expect(cluster.within(1000, answer)).rejects.toMatchObject(NO_RECORD);
+});
+
+it('a call with `retry` does not trust the abort of a participant that has lost its journal', async () => {
+  const { cluster, a, c, d } = await openAll(twoPhaseCommit());
+  void c.commit('t', participants);
+  await cluster.clock.run(2.5);
+  await cluster.crash(a);
+  cluster.wipe('a');
+  await cluster.open('a', { log() {} });
+  await cluster.clock.run(100);
+  expect(callsFor(cluster, 'a')).toEqual(['prepare t', 'abort t']);
+  expect(await cluster.within(100, d.commit('t', participants, retry))).toBe('committed');
+});
