@@ -28,7 +28,7 @@ export type {
 } from '../traffic/rpc/contract.js';
 export { implement } from '../traffic/rpc/routes.js';
 export type { Handlers, Implementation, MethodHandler, StreamHandler } from '../traffic/rpc/routes.js';
-export { answerMetadata, sendHeaders } from '../traffic/rpc/answer-metadata.js';
+export { answerMetadata, sendHeaders, setCookie } from '../traffic/rpc/answer-metadata.js';
 export type { AnswerMetadata, Metadata } from '../traffic/rpc/metadata.js';
 export type { Call, CommonMiddleware, Handler, Middleware } from '../traffic/rpc/middleware.js';
 export { authentication, type Authentication } from '../traffic/rpc/middleware/authentication.js';
@@ -43,7 +43,13 @@ export type { CallOptions, OutgoingCall, Within } from '../traffic/rpc/outgoing-
 export { protobufCodec, type ProtobufOptions, type ProtobufRoot } from '../traffic/rpc/protobuf/codec.js';
 export { protobufService, type ProtobufServiceOptions } from '../traffic/rpc/protobuf/service.js';
 export { rpcServer } from '../traffic/rpc/server.js';
-export type { CloseOptions, RpcServer, RpcServerOptions, RpcServerStatus } from '../traffic/rpc/server.js';
+export type {
+  CloseOptions,
+  ListenOptions,
+  RpcServer,
+  RpcServerOptions,
+  RpcServerStatus,
+} from '../traffic/rpc/server.js';
 export type { RpcServers } from '../traffic/rpc/servers.js';
 export type { StatusDetail } from '../traffic/rpc/status.js';
 export type { ServiceClient, StreamCall } from '../traffic/rpc/service-client.js';

@@ -209,7 +209,7 @@ export class ChannelRequests implements Requests {
   readonly timeoutMs: number;
   readonly #channel: Channel;
   readonly #clock: Clock;
-  readonly #maxPending: number;
+  #maxPending: number;
   readonly #incarnation: number;
   readonly #server: RequestServer;
   readonly #stopListening: () => void;
@@ -271,6 +271,16 @@ export class ChannelRequests implements Requests {
       message: (from, message) => this.#receive(from, message),
       peer: (id, up) => this.#onPeerChange(id, up),
     });
+  }
+
+  /** Changes `maxPending`, for users that share a channel. @internal */
+  limitPending(maxPending: number): void {
+    this.#maxPending = maxPending;
+  }
+
+  /** Changes `maxServing`, of which one peer may use half. @internal */
+  limitServing(maxServing: number): void {
+    this.#server.setLimits(maxServing, Math.ceil(maxServing / 2));
   }
 
   /** The clock for request timeouts. */

@@ -71,12 +71,16 @@ export class RequestServer {
   repliesDropped = 0;
   /** `null` until a handler is set. */
   handler: RequestHandler | null;
-  readonly #options: ServerOptions;
+  #options: ServerOptions;
   readonly #requests = new ServedRequests<IncomingRequest>();
 
   constructor(handler: RequestHandler | null, options: ServerOptions) {
     this.handler = handler;
     this.#options = options;
+  }
+
+  setLimits(maxServing: number, maxServingPerPeer: number): void {
+    this.#options = { ...this.#options, maxServing, maxServingPerPeer };
   }
 
   get serving(): number {

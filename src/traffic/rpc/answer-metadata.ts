@@ -1,13 +1,25 @@
 import { isInstance } from '../../base/core/copies.js';
 import { ServedCall, type CallContext } from './call-context.js';
-import type { AnswerMetadata } from './metadata.js';
+import { checkEntry, type AnswerMetadata } from './metadata.js';
 
 /**
  * Returns the response metadata of a call, for a handler or middleware to fill in:
- * `answerMetadata(context).trailers['cost'] = '3'`. Only gRPC and Connect send it to the caller.
+ * `answerMetadata(context).trailers['cost'] = '3'`. gRPC and Connect send both parts to the caller, plain HTTP
+ * only the headers, and transports neither.
  */
 export function answerMetadata(context: CallContext): AnswerMetadata {
   return (isInstance(context, ServedCall) ? context.answerMetadata : undefined) ?? { headers: {}, trailers: {} };
+}
+
+/**
+ * Adds a `Set-Cookie` header to the response, even if the call then fails:
+ * `setCookie(context, 'theme=dark; Path=/')`. Call it once for each cookie. Has no effect over a transport.
+ *
+ * @throws InvalidOptionError if the cookie is not printable ASCII
+ */
+export function setCookie(context: CallContext, cookie: string): void {
+  checkEntry('set-cookie', cookie);
+  if (isInstance(context, ServedCall)) context.setCookie(cookie);
 }
 
 /**

@@ -28,6 +28,16 @@ export interface CallContext extends Call {
   readonly signal: AbortSignal;
   /** How much time the caller still has, in milliseconds; `Infinity` when it set no limit. */
   readonly timeLeftMs: number;
+  /**
+   * The IP address of the other end of the connection, which may be a proxy. It is known over gRPC, and over HTTP and
+   * Connect if `fetchListener` created the request.
+   */
+  readonly remoteAddress?: string | undefined;
+  /**
+   * The web framework's request, over HTTP and Connect: the second argument of the function from `httpHandler`, else
+   * the Node.js request that `fetchListener` got (in Express, `req`), else the `Request`.
+   */
+  readonly request?: unknown;
 }
 
 /** The server's end of a call's streams. Only needed with `RpcServer.answer`. @group Inner */
@@ -61,6 +71,12 @@ export interface ArrivedCall {
   readonly streams?: ServedStreams;
   /** Where handlers put response metadata, if the protocol can send it. */
   readonly answerMetadata?: AnswerMetadata;
+  /** The IP address of the other end of the connection, if the protocol knows it. */
+  readonly remoteAddress?: string | undefined;
+  /** The value of `request` in the handler's context. @internal */
+  readonly frameworkRequest?: unknown;
+  /** Adds a `Set-Cookie` header to the response. @internal */
+  setCookie?(cookie: string): void;
   /** The error with which the protocol has ended the call. @internal */
   readonly endedWith?: QuorateError | undefined;
   /** How the call is encoded, unless its transport encodes it. @internal */
@@ -216,6 +232,18 @@ export class ServedCall implements CallContext, ObservableCall {
     return this.#call.from;
   }
 
+  get remoteAddress(): string | undefined {
+    return this.#call.remoteAddress;
+  }
+
+  get request(): unknown {
+    return this.#call.frameworkRequest;
+  }
+
+  setCookie(cookie: string): void {
+    this.#call.setCookie?.(cookie);
+  }
+
   get streams(): ServedStreams | undefined {
     return this.#call.streams;
   }
@@ -300,8 +328,13 @@ export class ServedCall implements CallContext, ObservableCall {
     const { name, cause } = Object(error) as Partial<Error>;
     if (name !== 'AbortError') return error;
     if (signal?.aborted !== true) return isQuorateError(cause, 'closed') ? markIncomingError(cause) : error;
-    if (isQuorateError(signal.reason)) return signal.reason;
-    return this.abandonedError();
+    return this.abortError();
+  }
+
+  /** The error of a call whose signal has aborted. */
+  abortError(): QuorateError {
+    const reason: unknown = this.signal.reason;
+    return isQuorateError(reason) ? reason : this.abandonedError();
   }
 
   /** Whether the caller has stopped waiting. Avoid it on the hot path, because it creates a signal. */

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { LogOptions } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import type { ReadyOptions } from '../../io/requests/ready-options.js';
@@ -49,6 +49,13 @@ export interface RpcClientOptions extends LogOptions {
   /** The maximum number of attempts per call. Attempts that reached no handler do not count. @defaultValue 3 */
   readonly maxAttempts?: number;
   /**
+   * The maximum number of open calls, including idle streams. Further calls fail with the code `overloaded`. Clients on
+   * one transport share the limit, and the last one to set it decides.
+   *
+   * @defaultValue 4096
+   */
+  readonly maxCalls?: number;
+  /**
    * How long to wait for a response before an idempotent call is also sent to a second server, in milliseconds. Use the
    * 95th percentile of your latency.
    *
@@ -88,7 +95,7 @@ export interface RpcClientOptions extends LogOptions {
 }
 
 const OPTION_KEYS =
-  'transport servers allowEmpty loopback middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
+  'transport servers allowEmpty loopback middleware timeoutMs maxAttempts maxCalls hedgeMs budget balancer codecs onError log clock random';
 
 /** The servers of an {@link RpcClient}. */
 export interface RpcClientStatus {
@@ -117,6 +124,7 @@ export class RpcClient implements AsyncDisposable {
     checkOptionKeys('rpcClient', options, OPTION_KEYS);
     const { middleware, timeoutMs, codecs, ...settings } = checkClientOptions(options, this);
     const { clock, balancer } = settings;
+    const maxCalls = options.maxCalls === undefined ? undefined : checkNumber('maxCalls', options.maxCalls, { min: 1 });
     this.#endpoint = Endpoint.of(transport, clock);
     this.#clock = clock;
     this.#loopbackId = options.loopback === true ? transport.id : undefined;
@@ -128,6 +136,7 @@ export class RpcClient implements AsyncDisposable {
       throw error;
     }
     this.#endpoint.addClient(this);
+    if (maxCalls !== undefined) this.#endpoint.requests.limitPending(maxCalls);
     const createSender = (preferred: readonly CallCodec[]): TransportSender =>
       options.loopback === true
         ? new LoopbackSender(transport.id, this.#endpoint, preferred, settings)

@@ -260,15 +260,19 @@ export function andThen<T, R>(value: T | Promise<T>, next: (value: T) => R | Pro
 
 /**
  * Validates each item of a stream. An invalid item has the outcome `unknown`, because earlier items have already been
- * handled.
+ * handled. Once one of the `signals` has aborted, it yields no further item, whatever the protocol has buffered.
  */
 export async function* checkedItems(
   items: AsyncIterable<unknown>,
   schema: AnySchema,
-  side: Side = 'input',
+  side: Side,
+  signals: readonly (AbortSignal | undefined)[],
 ): AsyncGenerator<unknown, void, undefined> {
   try {
-    for await (const item of items) yield isUnchecked(schema) ? item : await checkValue(schema, item, side, 'unknown');
+    for await (const item of items) {
+      for (const signal of signals) if (signal?.aborted === true) throw signal.reason;
+      yield isUnchecked(schema) ? item : await checkValue(schema, item, side, 'unknown');
+    }
   } catch (error) {
     throw side === 'input' ? markIncomingError(error) : error;
   }

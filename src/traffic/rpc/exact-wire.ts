@@ -48,6 +48,12 @@ export function acceptsParsed(call: Call): boolean {
   return call.metadata[PARSED_KEY] === announcement(call, true);
 }
 
+/** Restores the announcements of a client that reads parsed outputs, in case a gateway has dropped them. */
+export function restoreAnnouncements(call: Call): void {
+  call.metadata[EXACT_MARKER_KEY] ??= announcement(call, true);
+  call.metadata[PARSED_KEY] ??= announcement(call, true);
+}
+
 /** Wraps a message with an output that the server has parsed. */
 export function wrapParsed(message: object): object {
   return { [EXACT_MARKER_KEY]: [message, 'parsed'] };

@@ -1,5 +1,6 @@
-/** Converts between RPC metadata and HTTP headers, for gRPC and Connect. */
-import { tryOrUndefined } from '../../base/core/callback-results.js';
+/** Converts between RPC metadata and HTTP headers, for gRPC, Connect and plain HTTP. */
+import { reasonOf } from '../../base/core/reason.js';
+import { warnOnce } from '../../base/core/report.js';
 import { notEncodable } from './errors.js';
 import { formatMetadata, warnOfDropped, type Metadata } from './metadata.js';
 
@@ -54,10 +55,26 @@ export function checkedFields(fields: Record<string, unknown>, metadata: Metadat
   }
 }
 
-/** Returns the metadata, or an empty object if it is invalid, so that an error can still be sent. */
+/** Returns the metadata, or warns and returns an empty object if it is invalid, so that the response can still be sent. */
 export function validOrEmpty(metadata: Metadata): Metadata {
-  return tryOrUndefined(() => withMetadata({}, metadata)) === undefined ? {} : metadata;
+  try {
+    formatMetadata(metadata);
+    return metadata;
+  } catch (error) {
+    warnOnce(
+      'response metadata',
+      'not-encodable',
+      () => `a response was sent without its metadata: ${reasonOf(error)}`,
+    );
+    return {};
+  }
 }
 
 /** Headers as name-value pairs. A name may repeat. */
 export type HeaderList = [name: string, value: string][];
+
+/** Converts metadata to headers. @throws RequestError with code `internal` for metadata that is not valid */
+export function headerListOf(metadata: Metadata, prefix = ''): HeaderList {
+  const fields = Object.entries(checkedFields({}, metadata));
+  return fields.flatMap(([name, values]): HeaderList => [values].flat().map((value) => [prefix + name, value]));
+}

@@ -6,9 +6,10 @@ import { Interruptible } from '../../base/waiting/index.js';
 import { RequestError } from '../../io/requests/request.js';
 import { SMALL_BYTES } from './budget.js';
 import type { ArrivedCall, Deliver, ServedStreams } from './call-context.js';
-import { decodeValue, encodeMessage, type MethodCodecs } from './codecs.js';
+import { encodeMessage, type MethodCodecs } from './codecs.js';
 import { streamsOutput, type StreamKind } from './contract.js';
 import { notEncodable } from './errors.js';
+import { decodeInput } from './input-decoding.js';
 import { isPlainJson } from './json.js';
 import { buffersFullError, InputQuota, type MessageMemory } from './memory.js';
 import type { MessageReader } from './message-reader.js';
@@ -59,6 +60,8 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   writing: Promise<void> | undefined;
   /** A copy of the headers that a stream has sent. */
   protected sentHeaders: Metadata | undefined;
+  /** The values of `setCookie`. Unlike other headers, cookies cannot be joined into one value. */
+  protected cookies: string[] | undefined;
   readonly #resources: ServerResources;
   #sending: Interruptible | undefined;
   #controller: AbortController | undefined;
@@ -113,7 +116,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       const input =
         this.#message === null
           ? server.routes.get(this.path)?.noInput
-          : this.#withWarnings(() => decodeValue(this.codecs.input, this.#message));
+          : this.#withWarnings(() => decodeInput(this.codecs.input, this.#message));
       this.#message = null;
       this.timeoutMs = this.deadline - server.clock.now();
       if (this.isTooLate()) return this.expire();
@@ -136,6 +139,11 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     const late = Object.entries(this.answerMetadata.headers).find(([name, value]) => sent[name] !== value);
     if (late !== undefined)
       this.#withWarnings(() => warnOfDropped(late[0], 'the headers were sent before; set it earlier, or use trailers'));
+  }
+
+  setCookie(cookie: string): void {
+    if (this.sentHeaders === undefined) (this.cookies ??= []).push(cookie.trim());
+    else this.#withWarnings(() => warnOfDropped('set-cookie', 'the headers were sent before; set it earlier'));
   }
 
   /** Whether the deadline has passed, so that the handler must not start. */
@@ -216,7 +224,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   }
 
   protected decodeItem(bytes: Uint8Array): unknown {
-    return decodeValue(this.codecs.input, bytes);
+    return decodeInput(this.codecs.input, bytes);
   }
 
   /** Called when the handler stops reading items. */

@@ -9,7 +9,7 @@ import { parseTraceparent, validTracestate } from './trace-context.js';
  */
 export type Metadata = Record<string, string>;
 
-/** The metadata of a response over gRPC or Connect. */
+/** The metadata of a response over gRPC, Connect or plain HTTP. */
 export interface AnswerMetadata {
   /**
    * The metadata that is sent before the output, or before the first item of a stream. In a bidirectional gRPC stream,
@@ -69,7 +69,7 @@ function matchesCache(metadata: Readonly<Metadata>): boolean {
  * Validates one entry, because a line break would inject extra metadata. Errors never include the value, which may be
  * secret.
  */
-function checkEntry(name: string, value: string): void {
+export function checkEntry(name: string, value: string): void {
   if (!NAME.test(name)) {
     const shown = name.replace(/([^\w.-]).+/s, '$1...'); // an invalid name may contain a secret value
     throw new InvalidOptionError('a name in metadata', shown, 'lower-case letters, digits and -._');

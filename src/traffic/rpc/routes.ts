@@ -239,7 +239,10 @@ function streamingHandler({ input: schema, stream }: Method, handler: Handler<Ca
         'this method uses a stream, but was called without one; compare the contracts of both sides',
       );
     }
-    const handlerInput = stream === 'server' ? await checkValue(schema, input, 'input') : checkedItems(streams, schema);
+    const handlerInput =
+      stream === 'server'
+        ? await checkValue(schema, input, 'input')
+        : checkedItems(streams, schema, 'input', [context.signal]);
     const { signal } = context;
     const unwatch = onAbort(signal, () => streams.fail(signal.reason));
     try {

@@ -22,7 +22,6 @@ import type { RequestContext } from '../../io/requests/serve.js';
 import { ServedCall, type ArrivedCall, type CallContext, type Deliver, type SignalledCalls } from './call-context.js';
 import {
   checkCodecs,
-  decodeValue,
   encodeOutput,
   withWarnings,
   unsupportedTypeError,
@@ -32,6 +31,7 @@ import {
 import { streamsOutput } from './contract.js';
 import { Endpoint, LEAVING } from './endpoint.js';
 import { errorForCaller, isDependencyError, needsRepair, markIncomingError } from './errors.js';
+import { decodeInput } from './input-decoding.js';
 import { isPlainJson, warnOfConversion } from './json.js';
 import { compose, isRecorder, type Middleware } from './middleware.js';
 import { OpenCalls } from './open-calls.js';
@@ -67,6 +67,17 @@ export interface CloseOptions {
    * @defaultValue 10000, which is less than the 30 s after which orchestrators often kill a stopping process
    */
   readonly timeoutMs?: number;
+}
+
+/** Options of `listen` of {@link RpcServer}. */
+export interface ListenOptions {
+  /**
+   * The maximum number of open calls on the transport, including idle streams. One peer may use half of them. Further
+   * calls fail with the code `overloaded`.
+   *
+   * @defaultValue 4096
+   */
+  readonly maxCalls?: number;
 }
 
 /** The state and counts of an {@link RpcServer}. */
@@ -185,10 +196,14 @@ export class RpcServer implements AsyncDisposable {
    * @throws InvalidOptionError
    * @throws QuorateError with code `already-served` when another server listens there
    */
-  listen(transport: Transport): void {
+  listen(transport: Transport, options: ListenOptions = {}): void {
+    // Compatibility: `transports.forEach(server.listen, server)` passes an index.
+    const { maxCalls = 4096 } = checkOptionKeys('listen', Object(options) as ListenOptions, 'maxCalls', this.warnOnce);
+    checkNumber('maxCalls', maxCalls, { min: 1 });
     if (this.#state !== 'open') throw new ClosedError('the RPC server');
     const endpoint = Endpoint.of(transport, this.clock);
     endpoint.serve(this);
+    endpoint.requests.limitServing(maxCalls);
     this.#callers.set(endpoint, new Set());
   }
 
@@ -298,7 +313,7 @@ export class RpcServer implements AsyncDisposable {
         if (isPlainJson(codecs.output)) this.checkJsonOutput(call.path, output);
         return endpoint.deliver(sent, ...more);
       };
-      return { deliver, input: decodeValue(codecs.input, call.input), streams: accept(codecs), codecs };
+      return { deliver, input: decodeInput(codecs.input, call.input), streams: accept(codecs), codecs };
     } catch (error) {
       this.recordRefusal(call.path, call, error);
       throw error;

@@ -3,7 +3,7 @@
  * call and validates the output.
  */
 import { unpackTypes } from '../../base/codec/value-types.js';
-import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
+import { ClosedError, InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { createWarnOnce, redirectWarnings, type WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/callback-results.js';
@@ -160,15 +160,19 @@ async function* itemsOf(
 ): AsyncGenerator<unknown, void> {
   const controller = new AbortController();
   const consumed = deferred();
+  const signals = [checkSignal(options.signal), checkSignal(options.within?.signal), controller.signal];
   let ended: Promise<unknown>;
   const opened = new Promise<AsyncIterable<unknown>>((onItems, reject) => {
-    const signals = [checkSignal(options.signal), checkSignal(options.within?.signal), controller.signal];
     const reader = { onItems, done: consumed.promise };
     ended = withAnySignal(signals, (signal) => begin(input, { ...options, signal }, reader));
-    ended.catch(reject);
+    ended.catch((error: unknown) => {
+      // The call's own timeout discards buffered items. An error from the server is thrown after them.
+      if (error instanceof TimeoutError) controller.abort(error);
+      reject(error);
+    });
   });
   try {
-    yield* checkedItems(await opened, schema, 'output');
+    yield* checkedItems(await opened, schema, 'output', signals);
     consumed.resolve();
     await ended!;
   } catch (error) {

@@ -43,8 +43,20 @@ export function parseCall(body: readonly unknown[], caller: RequestContext): Par
   }
   if (head !== lastHead.text) lastHead = parseHead(head);
   const { path, type, metadata } = lastHead;
-  return { from: caller.from, caller, path, type, metadata, input, timeoutMs, stream };
+  return {
+    from: caller.from,
+    caller,
+    path,
+    type,
+    metadata,
+    input,
+    timeoutMs: timeoutMs < NO_TIMEOUT_MS ? timeoutMs : Infinity,
+    stream,
+  };
 }
+
+/** MessagePack has no `Infinity`, so "no timeout" arrives as about 2^53 milliseconds. */
+const NO_TIMEOUT_MS = 2 ** 52;
 
 /** The parsed form of a string from {@link CallHead}. */
 type ParsedHead = Pick<ParsedCall, 'path' | 'type' | 'metadata'> & { readonly text: string };

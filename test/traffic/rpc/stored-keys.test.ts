@@ -9,12 +9,14 @@ import {
   defineService,
   idempotencyKeys,
   implement,
+  limited,
   method,
   protobufService,
   type,
   type CallContext,
   type RpcServer,
 } from '../../../src/entries/rpc.js';
+import { RateLimiter } from '../../../src/entries/resilience.js';
 import { replay, storedOutput } from '../../../src/traffic/rpc/middleware/stored-response.js';
 import { budget } from '../../support/budget.js';
 import { Scene } from './scene.js';
@@ -274,4 +276,25 @@ it('a call with a stored idempotency key completes after its caller cancels', as
   await time.rejection(pay(500, { metadata, signal: caller.signal }));
   await time.clock.run(1000);
   expect(charge).toHaveBeenCalledOnce();
+});
+
+it('frees a key whose call was aborted while the store claimed it, without running the handler', async () => {
+  const time = new Scene();
+  const { clock } = time;
+  const store = memoryStore({ clock });
+  vi.spyOn(store, 'get').mockImplementationOnce(() => sleep(clock, 2000).then(() => null));
+  const handler = vi.fn((_: number, { signal }: CallContext) => sleep(clock, 1, signal).then(() => 'paid'));
+  const limit = limited(new RateLimiter({ limit: 100, windowMs: 1000, clock }));
+  const middleware = [limit, idempotencyKeys({ store, owner: () => 'ann' })];
+  await time.server('a', implement(bank, { pay: handler }), { middleware });
+  const { pay } = (await time.client(['a'])).service(bank);
+  const results = [];
+  for (let attempt = 0; attempt < 2; attempt++) {
+    const options = { timeoutMs: 1000, metadata: { 'idempotency-key': 'k' } };
+    const result = pay(1, options).catch(({ code }: RequestError) => code);
+    await clock.run(3000);
+    results.push(await result);
+  }
+  expect(results).toEqual(['timeout', 'paid']);
+  expect(handler).toHaveBeenCalledOnce();
 });

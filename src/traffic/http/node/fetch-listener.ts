@@ -11,6 +11,7 @@ import {
   type WarnOnce,
 } from '../../../base/core/report.js';
 import { onAbort } from '../../../base/waiting/index.js';
+import { nodeRequests } from '../node-requests.js';
 import { toRequest } from './fetch-request.js';
 import { sendResponse } from './fetch-response.js';
 import { abortResponse, hasDisconnected, onResponseClosed } from './outgoing.js';
@@ -89,5 +90,6 @@ function callHandler(
     return new Response(`${reasonOf(error)}\n`, { status: 400, headers: { 'x-content-type-options': 'nosniff' } });
   }
   onAbort(signal, () => request); // retain the request: if it is garbage collected, its signal never aborts
+  nodeRequests.set(request, incoming);
   return handler(request);
 }

@@ -38,8 +38,15 @@ export class GrpcServerCalls {
   }
 
   /** Handles the call that arrives on an HTTP/2 stream. */
-  accept(stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string, server: RpcServer): void {
+  accept(
+    stream: ServerHttp2Stream,
+    fields: IncomingHttpHeaders,
+    from: string,
+    server: RpcServer,
+    remoteAddress?: string,
+  ): void {
     const call = new GrpcCall(stream, fields, from, server, this.#settings);
+    call.remoteAddress = remoteAddress;
     stream.on('close', () => {
       this.#open.delete(call);
       call.onDisconnect();

@@ -25,6 +25,7 @@ const REMEDY = 'send smaller messages, or raise maxMessageBytes of the server';
 /** One incoming gRPC call on an HTTP/2 stream, from its headers to its trailers. */
 export class GrpcCall extends IncomingCall {
   readonly from: string;
+  remoteAddress: string | undefined;
   readonly #stream: ServerHttp2Stream;
   readonly #requestHeaders: IncomingHttpHeaders;
   readonly #compresses: boolean;
@@ -131,7 +132,9 @@ export class GrpcCall extends IncomingCall {
   /** Sends the response headers, unless they were already sent. */
   #respond(metadata = this.answerMetadata.headers): void {
     if (this.#stream.headersSent || !this.isOpen) return;
-    this.#stream.respond(checkedFields(this.#responseHeaders(), metadata), WITH_TRAILERS);
+    const headers: OutgoingHttpHeaders = checkedFields(this.#responseHeaders(), metadata);
+    if (this.cookies !== undefined) headers['set-cookie'] = [headers['set-cookie'] ?? [], this.cookies].flat();
+    this.#stream.respond(headers, WITH_TRAILERS);
   }
 
   #responseHeaders(): OutgoingHttpHeaders {
@@ -146,7 +149,7 @@ export class GrpcCall extends IncomingCall {
       statusFields(statusOf(toPublicError(error), this.path, MAX_DETAIL_BYTES)),
       customTrailers!,
     );
-    if (Object.keys(headers!).length > 0) this.#respond(headers);
+    if (Object.keys(headers!).length > 0 || this.cookies !== undefined) this.#respond(headers);
     if (this.#stream.headersSent) return this.#finish(trailers, this.writing);
     if (this.isOpen) this.#stream.respond({ ...this.#responseHeaders(), ...trailers }, { endStream: true });
     this.#stopInput();

@@ -75,7 +75,8 @@ export class GrpcServer implements AsyncDisposable {
     const sessions = new Http2Sessions({
       keepAlive: { clock, intervalMs: settings.keepAliveMs, timeoutMs: settings.keepAliveTimeoutMs },
       maxAgeMs: settings.maxConnectionAgeMs,
-      onCall: (stream, fields, from) => this.#calls.accept(stream, fields, from, this.#serverOf(fields[':path'])),
+      onCall: (stream, fields, from, remoteAddress) =>
+        this.#calls.accept(stream, fields, from, this.#serverOf(fields[':path']), remoteAddress),
       onRequest,
     });
     const secure = { ...tls, requestCert: tls?.ca !== undefined, ALPNProtocols: ['h2', 'http/1.1'] };

@@ -5,6 +5,7 @@ import { TLSSocket } from 'node:tls';
 import { systemRandom } from '../../../base/core/system.js';
 import { after } from '../../../base/waiting/index.js';
 import { namesIn } from '../../../io/transport/tcp/certificate.js';
+import { remoteAddressOf } from '../../http/node-requests.js';
 import { codecTypeOf } from './fields.js';
 import { keepAlive, TCP_KEEP_ALIVE_MS, type KeepAliveOptions } from './keep-alive.js';
 
@@ -13,7 +14,12 @@ export interface Http2SessionsOptions {
   readonly keepAlive: KeepAliveOptions;
   readonly maxAgeMs: number;
   /** Handles a gRPC call. @param from - the caller's identity */
-  readonly onCall: (stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string) => void;
+  readonly onCall: (
+    stream: ServerHttp2Stream,
+    fields: IncomingHttpHeaders,
+    from: string,
+    remoteAddress?: string,
+  ) => void;
   /** Handles non-gRPC requests. */
   readonly onRequest: (request: Http2ServerRequest, response: Http2ServerResponse) => void;
 }
@@ -73,12 +79,13 @@ export class Http2Sessions {
   #add(session: ServerHttp2Session): void {
     const { onCall, onRequest } = this.#options;
     const from = peerNameOf(session.socket);
+    const remoteAddress = remoteAddressOf(session.socket);
     this.#open.add(session.once('close', () => this.#open.delete(session)));
     session.on('error', () => {}); // the session's calls are cancelled anyway
     session.on('stream', (stream, fields, _flags, raw?: string[]) => {
       stream.on('error', () => {}); // the stream closes after an error anyway
       if (fields[':method'] === 'POST' && codecTypeOf(fields['content-type']) !== undefined)
-        onCall(stream, fields, from);
+        onCall(stream, fields, from, remoteAddress);
       else onRequest(new Http2ServerRequest(stream, fields, {}, raw ?? []), new Http2ServerResponse(stream));
     });
     session.setLocalWindowSize(CONNECTION_WINDOW);

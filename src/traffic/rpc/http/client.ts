@@ -27,6 +27,7 @@ import {
 } from '../codecs.js';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
 import { markCallError } from '../errors.js';
+import { acceptsParsed } from '../exact-wire.js';
 import { json, mappingOf, type JsonMapping } from '../json.js';
 import { formatMetadata } from '../metadata.js';
 import type { Middleware } from '../middleware.js';
@@ -43,6 +44,7 @@ import {
   hasNoValue,
   MAX_TIMEOUT,
   readError,
+  READS_PARSED,
   TIMEOUT_HEADER,
   contentTypeOf,
   writeValue,
@@ -209,7 +211,7 @@ async function post(
     headers: {
       ...Object.fromEntries(Object.entries(metadata).filter(([name]) => !RESERVED_HEADERS.test(name))),
       accept: COMMON_CODECS.has(accept) ? accept : `${acceptedType}, ${JSON_TYPE}`, // JSON is needed for errors
-      'content-type': type,
+      'content-type': acceptsParsed(call) ? type + READS_PARSED : type,
       ...(timeoutMs <= MAX_TIMEOUT && { [TIMEOUT_HEADER]: String(Math.ceil(timeoutMs)) }),
     },
     signal: controller.signal,

@@ -38,7 +38,7 @@ export interface HttpHandlerOptions extends LogOptions {
 
 /**
  * Serves RPC calls over HTTP. Returns a `fetch`-style handler; in Node.js, serve it with `fetchListener` from
- * `quorate/http/node`.
+ * `quorate/http/node`. Its optional second argument, such as Hono's `c`, becomes `request` in the call's context.
  *
  * A call is `POST /service/method`. The content type selects JSON, MessagePack or one of the server's `codecs`. The
  * response uses the same format, or the one that `accept` asks for. An error is
@@ -55,7 +55,7 @@ export interface HttpHandlerOptions extends LogOptions {
 export function httpHandler(
   server: RpcServer,
   options: HttpHandlerOptions = {},
-): (request: Request) => Promise<Response> {
+): (request: Request, frameworkRequest?: unknown) => Promise<Response> {
   const { challenge = 'Bearer' } = checkOptions('options', options);
   checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes maxCalls challenge onError log');
   const prefix = checkPrefix(options.prefix);
@@ -67,9 +67,9 @@ export function httpHandler(
   const calls = new CallLimit(options);
   const settings = { server, prefix, maxBodyBytes, challenge, report, calls, memory: new MessageMemory(server.clock) };
   const ownTypes = new Set([...server.routes.values()].flatMap(({ codecs }) => [...codecs.keys()]));
-  return async (request) => {
+  return async (request, frameworkRequest) => {
     const protocol = protocolOf(request, ownTypes);
-    const call = protocol === 'connect' ? new ConnectCall(request, settings) : new PlainCall(request, settings);
+    const call = new (protocol === 'connect' ? ConnectCall : PlainCall)(request, settings, frameworkRequest);
     if (protocol === 'grpc') call.end(new RequestError('unsupported-type', NOT_GRPC));
     return call.run();
   };

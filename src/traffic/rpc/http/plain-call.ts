@@ -1,18 +1,30 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { httpStatusOf } from '../../../base/core/error-meaning.js';
-import type { Report } from '../../../base/core/report.js';
+import { redirectWarnings, type Report } from '../../../base/core/report.js';
 import { after } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { COMMON_CODECS, JSON_TYPE, unsupportedTypeError } from '../codecs.js';
 import { streamsInput, streamsOutput } from '../contract.js';
 import { cancelledError, notEncodable, toPublicError } from '../errors.js';
+import { restoreAnnouncements } from '../exact-wire.js';
+import { headerListOf, validOrEmpty, type HeaderList } from '../header-metadata.js';
 import { CALL_ENDED_ERROR } from '../incoming-call.js';
+import { checkJsonFits } from '../input-decoding.js';
 import { mappingOf } from '../json.js';
 import type { Metadata } from '../metadata.js';
 import { bodyConsumedError, BodyMessages, bodyOf, wholeBody } from './bodies.js';
 import { EMPTY_LINE, encodeLine, LINES_TYPE, createLineReader, maxItemBytesOf, parseLine } from './lines.js';
 import { FetchCall, pathOf } from './serving.js';
-import { answerType, hasNoValue, parseTimeout, TIMEOUT_HEADER, contentTypeOf, writeError, writeValue } from './wire.js';
+import {
+  answerType,
+  hasNoValue,
+  parseTimeout,
+  READS_PARSED,
+  TIMEOUT_HEADER,
+  contentTypeOf,
+  writeError,
+  writeValue,
+} from './wire.js';
 
 /** The interval between keep-alive lines in a stream. Proxies often time out after a minute of silence. */
 const KEEP_ALIVE_MS = 15_000;
@@ -57,7 +69,9 @@ export class PlainCall extends FetchCall {
     this.path = pathOf(request, this.settings.prefix);
     if (!this.allowedMethods.includes(request.method))
       throw new RequestError('method-not-allowed', 'calls must be POST requests');
-    const { stream, codecs, takesInput } = this.server.route(this.path);
+    const { service, method, stream, codecs, takesInput } = this.server.route(this.path);
+    if (request.headers.get('content-type')?.includes(READS_PARSED) === true)
+      restoreAnnouncements({ service, method, metadata: this.metadata });
     const timeoutMs = parseTimeout(request.headers.get(TIMEOUT_HEADER));
     const type = contentTypeOf(request);
     const supported = streamsInput(stream) ? new Map([[LINES_TYPE, codecs.get(JSON_TYPE)!]]) : codecs;
@@ -96,6 +110,7 @@ export class PlainCall extends FetchCall {
   }
 
   protected override decodeItem(line: Uint8Array): unknown {
+    checkJsonFits(this.codecs.input, line);
     return mappingOf(this.codecs.input).fromJson(parseLine(line));
   }
 
@@ -124,21 +139,30 @@ export class PlainCall extends FetchCall {
 
   override sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: Report): Promise<void> {
     this.#maxItemBytes = maxItemBytesOf(this.request);
-    if (this.output === undefined) this.respondStream(LINES_TYPE);
+    const sending = super.sendAll(items, report); // runs a generator up to its first `await`, so it can set headers
+    if (this.output === undefined && !this.isEnded) this.respondStream(LINES_TYPE, this.#handlerHeaders());
     this.#scheduleKeepAlive();
-    return super.sendAll(items, report).finally(() => this.#stopKeepAlive!());
+    return sending.finally(() => this.#stopKeepAlive!());
+  }
+
+  /** Compatibility: invalid headers do not fail a call in this protocol. */
+  #handlerHeaders(): HeaderList {
+    const { headers } = this.answerMetadata;
+    if (Object.keys(headers).length === 0) return [];
+    return redirectWarnings(this.server.warnOnce, () => headerListOf(validOrEmpty(headers)));
   }
 
   #scheduleKeepAlive(): void {
     this.#stopKeepAlive = this.server.clock.after(KEEP_ALIVE_MS, () => {
-      if (this.writing === undefined) this.output!.keepAlive(EMPTY_LINE);
+      if (this.writing === undefined) this.output?.keepAlive(EMPTY_LINE);
       this.#scheduleKeepAlive();
     });
   }
 
   protected succeed(output: Uint8Array | undefined): void {
-    if (output !== undefined) return this.respond(200, output, this.#isLabelledAsParsed ? PARSED_JSON_TYPE : this.type);
-    if (this.output === undefined) this.respondStream(LINES_TYPE); // middleware responded instead of the handler
+    const type = this.#isLabelledAsParsed ? PARSED_JSON_TYPE : this.type;
+    if (output !== undefined) return this.respond(200, output, type, this.#handlerHeaders());
+    if (this.output === undefined) this.respondStream(LINES_TYPE, this.#handlerHeaders()); // middleware responded
     this.finish(encodeLine({ end: this.sent }));
   }
 
@@ -147,6 +171,6 @@ export class PlainCall extends FetchCall {
     if (this.output !== undefined) return this.finish(writeError(publicError, (body) => encodeLine({ error: body })));
     const type = answerType(this.request, COMMON_CODECS);
     const bytes = writeError(publicError, (body) => COMMON_CODECS.get(type)!.encode(body));
-    this.respondError(publicError, httpStatusOf(publicError), bytes, type);
+    this.respondError(publicError, httpStatusOf(publicError), bytes, type, this.#handlerHeaders());
   }
 }

@@ -11,6 +11,7 @@ import { warn, type LogOptions } from '../../../base/core/report.js';
 import { deferred, onAbort, watchTimeout } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.js';
+import { nodeRequests, remoteAddressOf } from '../../http/node-requests.js';
 import { cancelledError, tooManyCallsError } from '../errors.js';
 import type { HeaderList } from '../header-metadata.js';
 import { IncomingCall, type ServerResources } from '../incoming-call.js';
@@ -91,6 +92,8 @@ export interface HttpSettings extends ServerResources {
 /** A call that comes as a `Request`, and is answered with a `Response`. */
 export abstract class FetchCall extends IncomingCall {
   readonly from = 'http';
+  readonly remoteAddress: string | undefined;
+  readonly frameworkRequest: unknown;
   protected readonly request: Request;
   protected readonly settings: HttpSettings;
   protected readonly limits: MessageLimits;
@@ -102,9 +105,12 @@ export abstract class FetchCall extends IncomingCall {
   #unwatch: Cancel | undefined;
   #releaseSlot: Cancel | undefined;
 
-  constructor(request: Request, settings: HttpSettings) {
+  constructor(request: Request, settings: HttpSettings, frameworkRequest?: unknown) {
     // Pass no connection, because a `Request` does not expose one. Memory is then charged to the call itself.
     super(settings.server, settings);
+    const incoming = nodeRequests.get(request);
+    this.remoteAddress = incoming && remoteAddressOf(incoming.socket); // a closed socket no longer has an address
+    this.frameworkRequest = frameworkRequest ?? incoming ?? request;
     this.request = request;
     this.settings = settings;
     this.limits = { maxBytes: settings.maxBodyBytes, remedy: TOO_LARGE_REMEDY, quota: this.quota };
@@ -152,7 +158,7 @@ export abstract class FetchCall extends IncomingCall {
   protected respond(status: number, bytes: Uint8Array, type: string, fields: HeaderList = []): void {
     const isLarge = status === 200 && bytes.length > MAX_WHOLE_BYTES;
     const headers: HeaderList = [['content-type', type], ['content-length', String(bytes.length)], ...fields];
-    this.#response.resolve(new Response(isLarge ? this.#open() : (bytes as BodyInit), { status, headers }));
+    this.#begin(status, headers, isLarge ? this.#open() : (bytes as BodyInit));
     if (isLarge) void this.writeLarge(new Uint8Array(bytes)); // copied, because a codec may reuse its buffer
     this.finish();
   }
@@ -177,7 +183,13 @@ export abstract class FetchCall extends IncomingCall {
   /** Responds with a body that stays open until `finish`. */
   protected respondStream(type: string, fields: HeaderList = []): void {
     const headers = [...Object.entries({ 'content-type': type, ...UNBUFFERED }), ...fields];
-    this.#response.resolve(new Response(this.#open(), { headers }));
+    this.#begin(200, headers, this.#open());
+    this.sentHeaders = { ...this.answerMetadata.headers };
+  }
+
+  #begin(status: number, headers: HeaderList, body: BodyInit): void {
+    for (const cookie of this.cookies ?? []) headers.push(['set-cookie', cookie]);
+    this.#response.resolve(new Response(body, { status, headers }));
   }
 
   #open(): BodyInit {

@@ -114,6 +114,12 @@ export function contentTypeOf({ headers }: Request | Response): string | undefin
  */
 const NO_VALUE = '; value=null';
 
+/**
+ * A content type parameter with which `httpClient` repeats that it reads parsed outputs. Gateways with an allow list
+ * drop its other headers, and the client would then parse an output a second time.
+ */
+export const READS_PARSED = '; quorate=parsed';
+
 /** Encodes a value as a body with its content type. @throws any error from the codec */
 export function writeValue(value: unknown, type: string, codec: Codec): { type: string; bytes: Uint8Array } {
   const isMissing = (value === undefined || value === null) && !COMMON_CODECS.has(type);

@@ -122,6 +122,8 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
     if (key === undefined || key === '') return next(input, context);
     const run = (): unknown => {
       if (context.stream === 'none') context.setGracePeriod(GRACE_MS, store ? 'always' : 'after-timeout');
+      // The signal may have aborted while the key was claimed. Failing before the handler frees the key for a retry.
+      if (store && context.signal.aborted) throw context.abortError();
       return next(input, context);
     };
     const runOnce = (ownerId: unknown): Promise<unknown> => {

@@ -145,7 +145,7 @@ export class StoredKeys {
       if (this.#isClaimantDead(record))
         throw resultNotKept(`by a call whose server stopped before it ended; ${CHECK_EFFECT_HINT}`);
       await sleep(this.#clock, backOffMs(BACK_OFF, polls), context.signal).catch(() => {
-        throw isQuorateError(context.signal.reason) ? context.signal.reason : context.abandonedError();
+        throw context.abortError();
       });
     }
   }

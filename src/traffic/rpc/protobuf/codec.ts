@@ -1,5 +1,5 @@
 import type { Codec } from '../../../base/core/codec.js';
-import { InvalidOptionError, MalformedError } from '../../../base/core/errors.js';
+import { InvalidOptionError, isQuorateError, MalformedError } from '../../../base/core/errors.js';
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
@@ -138,6 +138,7 @@ export function methodCodecs(
         onRead?.(values);
         return values;
       } catch (cause) {
+        if (isQuorateError(cause, 'too-large') || isQuorateError(cause, 'overloaded')) throw cause; // the heap is full
         throw new MalformedError(`the value does not match its Protobuf type: ${reasonOf(cause)}`, { cause });
       }
     },

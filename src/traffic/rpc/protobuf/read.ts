@@ -1,6 +1,7 @@
 /** Decodes binary Protobuf messages into plain objects, using the message types that `protobufjs` has parsed. */
 import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
+import { HeapQuota, OBJECT_BYTES } from '../heap-quota.js';
 import { layoutOf, type Layout, type FieldInfo } from './layout.js';
 import type { MessageType } from './reflected.js';
 import { DELIMITED, GROUP, malformedError, WireReader } from './wire-reader.js';
@@ -20,7 +21,15 @@ export interface ProtoDecodeOptions {
   /** Whether unset optional fields (proto2 and editions) are filled with their default values. */
   readonly fillsOptional?: boolean;
   readonly keepUnknownFields?: boolean;
+  /** Counts the memory of the decoded values of a large message. */
+  readonly heap?: HeapQuota;
 }
+
+/** The memory of smaller messages is not counted. */
+const MIN_COUNTED_BYTES = 4096;
+
+/** The estimated memory of a field, or of an item of a list. */
+const FIELD_BYTES = 16;
 
 /** Decodes without rounding integers or filling in optional fields. */
 export const LOSSLESS_DECODING: ProtoDecodeOptions = { int64: 'bigint' };
@@ -33,7 +42,7 @@ export const LOSSLESS_DECODING: ProtoDecodeOptions = { int64: 'bigint' };
 export function readMessage(type: MessageType, bytes: Uint8Array, options: ProtoDecodeOptions): MessageValues {
   // Use a plain `Uint8Array` view, so that decoded bytes fields are not Buffers.
   const wire = new WireReader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
-  return readFields(type, wire, options);
+  return readFields(type, wire, bytes.length < MIN_COUNTED_BYTES ? options : { ...options, heap: new HeapQuota() });
 }
 
 /**
@@ -74,7 +83,9 @@ function readGroup(
 /** Creates a message with default values, because Protobuf omits zeros and empty strings on the wire. */
 function defaultsOf({ slots: fieldInfos }: Layout, options: ProtoDecodeOptions): MessageValues {
   const values: MessageValues = {};
+  options.heap?.spend(OBJECT_BYTES + FIELD_BYTES * fieldInfos.length);
   for (const info of fieldInfos) {
+    if (info.repeated || info.key !== undefined) options.heap?.spend(OBJECT_BYTES / 2);
     if (info.repeated) values[info.name] = [];
     else if (info.key !== undefined) values[info.name] = {};
     else if (!info.hasPresence || (options.fillsOptional === true && canBeFilled(info)))
@@ -158,8 +169,9 @@ function readField(
 }
 
 function readUnknown(wire: WireReader, tag: number, values: MessageValues, options: ProtoDecodeOptions): void {
-  if (options.keepUnknownFields === true) (values[UNKNOWN_FIELDS] ??= []).push(wire.field(tag));
-  else wire.skip(tag);
+  if (options.keepUnknownFields !== true) return void wire.skip(tag);
+  options.heap?.spend(3 * OBJECT_BYTES);
+  (values[UNKNOWN_FIELDS] ??= []).push(wire.field(tag));
 }
 
 function wireTypeOf({ scalar }: FieldInfo): number {
@@ -180,6 +192,7 @@ function readEntry(info: FieldInfo, wire: WireReader, map: MessageValues, option
     else if (tag === 16 + wireTypeOf(info)) value = readValue(info, wire, tag, options, value);
     else wire.skip(tag);
   }
+  options.heap?.spend(OBJECT_BYTES);
   setOwn(map, String(key), value ?? defaultOf(info, options));
 }
 
@@ -200,6 +213,8 @@ function readValue(
   if ((tag & 7) === GROUP) return readFields(message!, wire, options, existing, tag);
   if (scalar === undefined) return readFields(message!, wire.nested(), options, existing);
   const value = scalar.read(wire);
+  if (info.repeated || typeof value === 'object')
+    options.heap?.spend(typeof value === 'object' ? 3 * OBJECT_BYTES : FIELD_BYTES);
   return scalar.isLong === true ? integerOf(info, value as number | bigint, options) : value;
 }
 

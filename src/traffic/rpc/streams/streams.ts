@@ -6,7 +6,7 @@ import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { systemRandom } from '../../../base/core/system.js';
 import type { PeerStatus, Transport } from '../../../base/core/transport.js';
-import { onAbort } from '../../../base/waiting/index.js';
+import { deferred, onAbort } from '../../../base/waiting/index.js';
 import { withLoopback } from '../../../io/requests/loopback.js';
 import type { Requests } from '../../../io/requests/request.js';
 import type { Attempt } from '../attempts.js';
@@ -95,15 +95,20 @@ export class Streams {
     );
     const controller = new AbortController();
     const unwatch = call.signal && onAbort(call.signal, () => controller.abort(call.signal!.reason));
+    const accepted = deferred();
+    // A promise keeps the caller's async context for its source. `onAccepted` runs in the context of the connection.
+    if (kind !== 'server')
+      accepted.promise
+        .then(() => link.sendAll(input as AsyncIterable<unknown>))
+        .then(
+          () => link.end(),
+          (error: unknown) => controller.abort(withUnknownOutcome(error)),
+        );
     link.onAccepted = () => {
       if (call.isTaken) return;
       call.isTaken = true;
       onItems?.(link);
-      if (kind === 'server') return;
-      link.sendAll(input as AsyncIterable<unknown>).then(
-        () => link.end(),
-        (error: unknown) => controller.abort(withUnknownOutcome(error)),
-      );
+      accepted.resolve();
     };
     try {
       const streamBody: CallBody = [body[0], body[1], body[2], { id: link.id, window: WINDOW }];

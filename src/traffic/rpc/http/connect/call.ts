@@ -8,7 +8,7 @@ import { JSON_TYPE, PROTOBUF_TYPE, unsupportedTypeError } from '../../codecs.js'
 import { streamsInput } from '../../contract.js';
 import { COMPRESSED, envelope, EnvelopeReader } from '../../envelopes.js';
 import { cancelledError, toPublicError } from '../../errors.js';
-import { checkedFields, metadataOf, validOrEmpty, type HeaderList } from '../../header-metadata.js';
+import { checkedFields, headerListOf, metadataOf, validOrEmpty, type HeaderList } from '../../header-metadata.js';
 import { CALL_ENDED_ERROR } from '../../incoming-call.js';
 import { json } from '../../json.js';
 import { checkEncoding, readSingleMessage } from '../../message-reader.js';
@@ -101,8 +101,7 @@ export class ConnectCall extends FetchCall {
 
   sendHeaders(metadata = this.answerMetadata.headers): void {
     if (this.output !== undefined) return;
-    this.respondStream(this.type, [['connect-accept-encoding', 'gzip'], ...fieldsOf(metadata)]);
-    this.sentHeaders = { ...this.answerMetadata.headers };
+    this.respondStream(this.type, [['connect-accept-encoding', 'gzip'], ...headerListOf(metadata)]);
   }
 
   protected override frame(bytes: Uint8Array): Uint8Array {
@@ -174,14 +173,8 @@ function messageIn(query: URLSearchParams): Uint8Array {
 }
 
 function unaryFields(headers: Metadata, trailers: Metadata): HeaderList {
-  const custom = fieldsOf(headers).filter(([name]) => name !== 'accept-encoding');
-  return [...custom, ...fieldsOf(trailers, 'trailer-'), ['accept-encoding', 'gzip']];
-}
-
-/** Converts metadata to headers. @throws RequestError with code `internal` for metadata that is not valid */
-function fieldsOf(metadata: Metadata, prefix = ''): HeaderList {
-  const fields = Object.entries(checkedFields({}, metadata));
-  return fields.flatMap(([name, values]): HeaderList => [values].flat().map((value) => [prefix + name, value]));
+  const custom = headerListOf(headers).filter(([name]) => name !== 'accept-encoding');
+  return [...custom, ...headerListOf(trailers, 'trailer-'), ['accept-encoding', 'gzip']];
 }
 
 /** The flag of the end-of-stream message. */

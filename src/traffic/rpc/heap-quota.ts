@@ -1,0 +1,50 @@
+/** Keeps a decoded message within the free heap. Its values can need sixty times the memory of its bytes. */
+import { tryOrUndefined } from '../../base/core/callback-results.js';
+import { QuorateError } from '../../base/core/errors.js';
+
+const MIB = 1024 ** 2;
+
+/** The estimated memory of an empty object or array. */
+export const OBJECT_BYTES = 64;
+
+/** A message may always use this much, so that a busy heap refuses no ordinary call. */
+const MIN_AVAILABLE_BYTES = 8 * MIB;
+
+/** The share of the free heap that one message may use. The garbage collector needs the rest. */
+const SHARE = 3 / 4;
+
+/** Measures V8's old generation, which holds large values. Returns `undefined` on other platforms. */
+function measureHeap(): { readonly limit: number; readonly used: number } | undefined {
+  const { process } = globalThis as { readonly process?: NodeJS.Process };
+  const v8 = process?.getBuiltinModule?.('node:v8');
+  if (process === undefined || v8 === undefined || 'bun' in process.versions) return undefined;
+  const total = v8.getHeapStatistics().heap_size_limit;
+  const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
+  const oldMb = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
+  // The total includes the young generation, which has up to 192 MiB.
+  const limit = oldMb === undefined ? total - Math.min(192 * MIB, total / 4) : Math.min(total, Number(oldMb) * MIB);
+  const spaces = v8.getHeapSpaceStatistics().filter(({ space_name }) => space_name !== 'new_space');
+  return limit > 0 ? { limit, used: spaces.reduce((sum, space) => sum + space.space_used_size, 0) } : undefined;
+}
+
+/** How much memory the values of one message may use now; `Infinity` if the platform does not say. */
+export function availableHeapBytes(): number {
+  const heap = tryOrUndefined(measureHeap);
+  return heap === undefined ? Infinity : Math.max(MIN_AVAILABLE_BYTES, SHARE * (heap.limit - heap.used));
+}
+
+/** Counts the estimated memory of one message's values. */
+export class HeapQuota {
+  #spent = 0;
+  #available: number | undefined;
+
+  /** @throws QuorateError with code `too-large`, or `overloaded` if an emptier heap would have the space */
+  spend(bytes: number): void {
+    this.#spent += bytes;
+    if (this.#spent <= MIN_AVAILABLE_BYTES || this.#spent <= (this.#available ??= availableHeapBytes())) return;
+    const isTemporary = this.#spent < (SHARE * measureHeap()!.limit) / 2;
+    const problem = `the values of the message need more than the ${Math.floor(this.#available / MIB)} MiB of free heap`;
+    const remedy = `${isTemporary ? 'try again later' : 'send fewer values'}, or raise --max-old-space-size`;
+    throw new QuorateError(isTemporary ? 'overloaded' : 'too-large', `${problem}; ${remedy}`);
+  }
+}

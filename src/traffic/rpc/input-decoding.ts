@@ -1,0 +1,67 @@
+/** Decodes the inputs of a server, and refuses those whose values would not fit into the heap. */
+import { messagePackCodec } from '../../base/codec/messagepack.js';
+import { isBytes } from '../../base/core/bytes.js';
+import type { Codec } from '../../base/core/codec.js';
+import { SMALL_BYTES } from './budget.js';
+import { decodeValue } from './codecs.js';
+import { availableHeapBytes, HeapQuota, OBJECT_BYTES } from './heap-quota.js';
+import { isPlainJson } from './json.js';
+import { messagePack } from './lone-surrogates.js';
+
+/** MessagePack's default limit on the number of values. */
+const MAX_VALUES = 1 << 20;
+
+/** No JSON needs more memory than this for each of its bytes. */
+const MAX_JSON_GROWTH = 64;
+
+/**
+ * Like `decodeValue`, for untrusted input. Protobuf counts its own memory while it decodes.
+ *
+ * @throws MalformedError; QuorateError with code `too-large` or `overloaded`
+ */
+export function decodeInput(codec: Codec, input: unknown): unknown {
+  if (!isBytes(input) || input.length <= SMALL_BYTES) return decodeValue(codec, input);
+  checkJsonFits(codec, input);
+  const maxValues = codec === messagePack ? Math.ceil(availableHeapBytes() / OBJECT_BYTES) : Infinity;
+  return decodeValue(maxValues < MAX_VALUES ? messagePackCodec({ maxValues }) : codec, input);
+}
+
+/**
+ * Checks that the values of a JSON text fit into the heap. `JSON.parse` cannot be stopped, so this is an estimate.
+ *
+ * @throws QuorateError with code `too-large` or `overloaded`
+ */
+export function checkJsonFits(codec: Codec, bytes: Uint8Array): void {
+  if (bytes.length <= SMALL_BYTES || !(isPlainJson(codec) || 'fromJson' in codec)) return;
+  if (bytes.length * MAX_JSON_GROWTH > availableHeapBytes()) new HeapQuota().spend(estimateJsonMemory(bytes));
+}
+
+const [QUOTE, COMMA, COLON, BRACKET, BACKSLASH, BRACE] = [0x22, 0x2c, 0x3a, 0x5b, 0x5c, 0x7b];
+
+/** The memory of a property whose name is new at its position, for which the engine creates a hidden class. */
+const NEW_SHAPE_BYTES = 160;
+
+function estimateJsonMemory(bytes: Uint8Array): number {
+  const seenShapes = new Int32Array(4096);
+  let total = 2 * bytes.length; // the text, and the strings in it
+  let stringHash = 0;
+  let shape = 0;
+  for (let index = 0; index < bytes.length; index++) {
+    const byte = bytes[index];
+    if (byte === QUOTE) {
+      for (stringHash = 1; ++index < bytes.length && bytes[index] !== QUOTE;) {
+        if (bytes[index] === BACKSLASH) index++;
+        stringHash = (Math.imul(stringHash, 131) + bytes[index]!) | 0;
+      }
+    } else if (byte === COLON) {
+      shape = Math.imul(shape + stringHash, 0x9e3779b1);
+      if (seenShapes[shape >>> 20] !== shape) total += NEW_SHAPE_BYTES;
+      seenShapes[shape >>> 20] = shape;
+    } else if (byte === COMMA) total += 16;
+    else if (byte === BRACKET || byte === BRACE) {
+      total += OBJECT_BYTES;
+      shape = 0;
+    }
+  }
+  return total;
+}
