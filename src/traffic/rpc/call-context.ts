@@ -121,6 +121,12 @@ export function warnerOf(context: CallContext): WarnOnce {
   return (context as Partial<ServedCall>).warnOnce ?? warnOnce;
 }
 
+/** The error of a call whose signal has aborted. */
+export function abortErrorOf(call: ServedCall): QuorateError {
+  const reason: unknown = call.signal.reason;
+  return isQuorateError(reason) ? reason : call.abandonedError();
+}
+
 /** The context of one call while it is served. */
 export class ServedCall implements CallContext, ObservableCall {
   /** @internal */
@@ -328,13 +334,7 @@ export class ServedCall implements CallContext, ObservableCall {
     const { name, cause } = Object(error) as Partial<Error>;
     if (name !== 'AbortError') return error;
     if (signal?.aborted !== true) return isQuorateError(cause, 'closed') ? markIncomingError(cause) : error;
-    return this.abortError();
-  }
-
-  /** The error of a call whose signal has aborted. */
-  abortError(): QuorateError {
-    const reason: unknown = this.signal.reason;
-    return isQuorateError(reason) ? reason : this.abandonedError();
+    return abortErrorOf(this);
   }
 
   /** Whether the caller has stopped waiting. Avoid it on the hot path, because it creates a signal. */

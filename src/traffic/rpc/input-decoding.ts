@@ -41,18 +41,25 @@ const [QUOTE, COMMA, COLON, BRACKET, BACKSLASH, BRACE] = [0x22, 0x2c, 0x3a, 0x5b
 /** The memory of a property whose name is new at its position, for which the engine creates a hidden class. */
 const NEW_SHAPE_BYTES = 160;
 
+/** The memory of an object's first name that is a number, for which the engine creates a sparse array. */
+const ELEMENTS_BYTES = 320;
+
 function estimateJsonMemory(bytes: Uint8Array): number {
   const seenShapes = new Int32Array(4096);
   let total = 2 * bytes.length; // the text, and the strings in it
-  let stringHash = 0;
-  let shape = 0;
+  let [stringHash, shape, isNumeric, hasElements] = [0, 0, false, false];
   for (let index = 0; index < bytes.length; index++) {
     const byte = bytes[index];
     if (byte === QUOTE) {
+      const first = bytes[index + 1]!;
+      isNumeric = (first >= 0x30 && first <= 0x39) || first === BACKSLASH; // a digit, which may be escaped
       for (stringHash = 1; ++index < bytes.length && bytes[index] !== QUOTE;) {
         if (bytes[index] === BACKSLASH) index++;
         stringHash = (Math.imul(stringHash, 131) + bytes[index]!) | 0;
       }
+    } else if (byte === COLON && isNumeric) {
+      total += hasElements ? NEW_SHAPE_BYTES : ELEMENTS_BYTES;
+      hasElements = true;
     } else if (byte === COLON) {
       shape = Math.imul(shape + stringHash, 0x9e3779b1);
       if (seenShapes[shape >>> 20] !== shape) total += NEW_SHAPE_BYTES;
@@ -61,6 +68,7 @@ function estimateJsonMemory(bytes: Uint8Array): number {
     else if (byte === BRACKET || byte === BRACE) {
       total += OBJECT_BYTES;
       shape = 0;
+      hasElements = false;
     }
   }
   return total;

@@ -30,7 +30,7 @@ describe.each(['grpc', 'http', 'connect'] as const)('%s', (name) => {
   });
 });
 
-it('counts distinct property names, which cost more than repeated ones', () => {
+it('counts distinct and numeric property names, which cost more than repeated ones', () => {
   shrinkHeap();
   const rows = (nameOf: (index: number) => string) => json.encode(objects(100_000).map((_, i) => ({ [nameOf(i)]: 0 })));
   expect(
@@ -43,6 +43,12 @@ it('counts distinct property names, which cost more than repeated ones', () => {
     decodeInput(
       json,
       rows((index) => `n${index}`),
+    ),
+  ).toThrow('free heap');
+  expect(() =>
+    decodeInput(
+      json,
+      rows(() => '30'),
     ),
   ).toThrow('free heap');
 });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { defineService, implement, method, rpcServer } from '../../../src/entries/rpc.js';
 import { Scene } from './scene.js';
 
-const chat = defineService('chat', { wait: method({ timeoutMs: Infinity }) });
+const chat = defineService('chat', { wait: method({ timeoutMs: 60_000 }) });
 
 it('holds more than 4,096 open calls if both sides raise `maxCalls`', async () => {
   const scene = new Scene({ maxQueuedMessages: 10_000 });

@@ -11,7 +11,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { isPromise } from '../../../base/core/callback-results.js';
 import { checkClock } from '../../../base/core/system.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
-import { warnerOf, type CallContext, type ServedCall } from '../call-context.js';
+import { abortErrorOf, warnerOf, type CallContext, type ServedCall } from '../call-context.js';
 import type { Middleware } from '../middleware.js';
 import { callers } from './authentication.js';
 import { MemoryKeys } from './memory-keys.js';
@@ -123,7 +123,7 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
     const run = (): unknown => {
       if (context.stream === 'none') context.setGracePeriod(GRACE_MS, store ? 'always' : 'after-timeout');
       // The signal may have aborted while the key was claimed. Failing before the handler frees the key for a retry.
-      if (store && context.signal.aborted) throw context.abortError();
+      if (store && context.signal.aborted) throw abortErrorOf(context);
       return next(input, context);
     };
     const runOnce = (ownerId: unknown): Promise<unknown> => {

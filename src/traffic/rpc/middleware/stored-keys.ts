@@ -10,7 +10,7 @@ import { systemRandom, systemRandomId } from '../../../base/core/system.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { RequestError, UNSTATED_OUTCOME } from '../../../io/requests/request.js';
-import type { ServedCall } from '../call-context.js';
+import { abortErrorOf, type ServedCall } from '../call-context.js';
 import { streamsOutput } from '../contract.js';
 import { errorForCaller } from '../errors.js';
 import { replay, storedError, storedOutput, type StoredResponse } from './stored-response.js';
@@ -145,7 +145,7 @@ export class StoredKeys {
       if (this.#isClaimantDead(record))
         throw resultNotKept(`by a call whose server stopped before it ended; ${CHECK_EFFECT_HINT}`);
       await sleep(this.#clock, backOffMs(BACK_OFF, polls), context.signal).catch(() => {
-        throw context.abortError();
+        throw abortErrorOf(context);
       });
     }
   }
