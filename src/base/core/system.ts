@@ -172,3 +172,17 @@ export function processOfWorkerThread():
   if (process?.getBuiltinModule?.('node:worker_threads')?.isMainThread !== false) return undefined;
   return { pid: process.pid, startTimeUs: Math.round(performance.timeOrigin * 1000) };
 }
+
+/** Measures V8's old generation, which holds large values. Returns `undefined` on other platforms. */
+export function measureHeap(): { readonly limit: number; readonly used: number } | undefined {
+  const { process } = globalThis as { readonly process?: NodeJS.Process };
+  const v8 = process?.getBuiltinModule?.('node:v8');
+  if (process === undefined || v8 === undefined || 'bun' in process.versions) return undefined;
+  const total = v8.getHeapStatistics().heap_size_limit;
+  const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
+  const oldMb = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
+  // The total includes the young generation, which has up to 192 MiB.
+  const limit = oldMb === undefined ? total - Math.min(192 << 20, total / 4) : Math.min(total, Number(oldMb) * 2 ** 20);
+  const spaces = v8.getHeapSpaceStatistics().filter(({ space_name }) => space_name !== 'new_space');
+  return limit > 0 ? { limit, used: spaces.reduce((sum, space) => sum + space.space_used_size, 0) } : undefined;
+}

@@ -1,6 +1,7 @@
 /** Keeps a decoded message within the free heap. Its values can need sixty times the memory of its bytes. */
 import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { QuorateError } from '../../base/core/errors.js';
+import { measureHeap } from '../../base/core/system.js';
 
 const MIB = 1024 ** 2;
 
@@ -12,20 +13,6 @@ const MIN_AVAILABLE_BYTES = 8 * MIB;
 
 /** The share of the free heap that one message may use. The garbage collector needs the rest. */
 const SHARE = 3 / 4;
-
-/** Measures V8's old generation, which holds large values. Returns `undefined` on other platforms. */
-function measureHeap(): { readonly limit: number; readonly used: number } | undefined {
-  const { process } = globalThis as { readonly process?: NodeJS.Process };
-  const v8 = process?.getBuiltinModule?.('node:v8');
-  if (process === undefined || v8 === undefined || 'bun' in process.versions) return undefined;
-  const total = v8.getHeapStatistics().heap_size_limit;
-  const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
-  const oldMb = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
-  // The total includes the young generation, which has up to 192 MiB.
-  const limit = oldMb === undefined ? total - Math.min(192 * MIB, total / 4) : Math.min(total, Number(oldMb) * MIB);
-  const spaces = v8.getHeapSpaceStatistics().filter(({ space_name }) => space_name !== 'new_space');
-  return limit > 0 ? { limit, used: spaces.reduce((sum, space) => sum + space.space_used_size, 0) } : undefined;
-}
 
 /** How much memory the values of one message may use now; `Infinity` if the platform does not say. */
 export function availableHeapBytes(): number {
