@@ -63,6 +63,7 @@ export async function buildSettings<Value>(
   );
   const ignored = Array.from(paths.values(), (path) => `${path.join('.')} (${locationOf(layers, path)})`);
   for (const path of names.findUnknown(input)) checkTypo(path, input, value, collectInto(likelyMistakes, layers));
+  checkIgnoredVariables(layers, names, collectInto(likelyMistakes, layers));
   const warnings = new Set([...layers.flatMap((layer) => layer.warnings ?? []), ...likelyMistakes.map(formatProblem)]);
   return { value: freeze(value), ignored, warnings: [...warnings] };
 }
@@ -135,12 +136,39 @@ async function buildDraft<Value>(
   const merged = mergeLayers(layers);
   for (const layer of layers) checkReplaced(layer, merged, collectInto(likelyMistakes, [layer]));
   const references = new ReferenceResolver(merged, layers, reportProblem, collectInto(likelyMistakes, layers));
-  const settings = references.resolve();
+  const unused = foreignVariables(merged, layers, names);
+  const settings = references.resolve(unused);
+  const isUsed = ({ setting }: ConfigProblem): boolean => !unused.has(setting.split('.')[0]!);
+  problems.push(...layers.flatMap(({ conflicts = [] }) => conflicts.filter(isUsed)));
   throwIfAny(problems);
   const rename = (value: unknown, path: Path): unknown => names.rename(value, reportProblem, path);
   const checked = await validateCoercing(schema, rename(settings, []) as ConfigValues, rename);
   throwIfAny(problems);
   return { ...checked, layers, references, likelyMistakes };
+}
+
+/** The top-level names that the schema never reads, and that only an environment without a prefix has set. */
+function foreignVariables(merged: ConfigValues, layers: readonly NamedLayer[], names: SchemaNames): Set<string> {
+  const others = layers.filter(({ conflicts }) => conflicts === undefined);
+  if (others.length === layers.length) return new Set();
+  const isForeign = (path: Path): boolean =>
+    path.length === 1 && others.every(({ values }) => valueAt(values, path) === undefined);
+  return new Set(names.findUnknown(merged).filter(isForeign).flat());
+}
+
+/** Warns if a `.env` file sets a setting, and a later environment has that variable but does not read it as a setting. */
+function checkIgnoredVariables(layers: readonly NamedLayer[], names: SchemaNames, warn: ReportProblem): void {
+  for (const [index, { definitions, values, variableOf }] of layers.entries()) {
+    const later = layers.slice(index + 1);
+    for (const [path, template] of definitions === undefined ? [] : stringsIn(values, [])) {
+      const variable = variableOf?.(path) ?? '';
+      const hasOther = ({ variables, definitions }: NamedLayer): boolean =>
+        definitions === undefined && typeof variables?.[variable] === 'string' && variables[variable] !== template;
+      const isInEffect = later.every((layer) => valueAt(layer.values, path) === undefined) && !template.includes('${');
+      if (isInEffect && names.declares(path) && later.some(hasOther))
+        warn(path, `is not overridden by the environment's ${variable}; pass prefix or names to environment()`);
+    }
+  }
 }
 
 /**

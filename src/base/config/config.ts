@@ -2,6 +2,7 @@
  * `openConfig` and the `Config` that it returns. A `Config` reads all sources, validates the merged settings, and
  * repeats this whenever a source changes. `ReloadScheduler` decides when those reloads run.
  */
+import { tryOrUndefined } from '../core/callback-results.js';
 import type { Cancel, Clock } from '../core/clock.js';
 import { copyData } from '../core/copy-data.js';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../core/errors.js';
@@ -11,10 +12,10 @@ import { reasonOf } from '../core/reason.js';
 import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.js';
 import { checkSchema, type SchemaOutput, type StandardSchema } from '../core/standard-schema.js';
 import { checkClock } from '../core/system.js';
-import { checkSignal, unlessAborted, waitAtMost, withTimeout } from '../waiting/index.js';
+import { checkSignal, exponentialMs, unlessAborted, waitAtMost, withTimeout } from '../waiting/index.js';
 import { buildSettings, type BuiltSettings, type NamedLayer } from './build.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
-import type { ConfigSource } from './source.js';
+import type { ConfigReadOptions, ConfigSource } from './source.js';
 import { isDeepEqual } from './tree.js';
 
 /**
@@ -22,6 +23,12 @@ import { isDeepEqual } from './tree.js';
  * about 24 days.
  */
 const MAX_DELAY_MS = 86_400_000;
+
+/** After this many reads in a row that differ, a source is used although it has not settled. */
+const MAX_CHANGES = 10;
+
+/** The backoff between the reads of a source that keeps failing. */
+const [FIRST_RETRY_MS, MAX_RETRY_MS] = [1000, 60_000];
 
 /**
  * Options of {@link openConfig}. Rejected changes, and sources that cannot be watched, are reported to `onError` or
@@ -33,8 +40,8 @@ export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> 
   /** Where the settings come from. Later sources win. */
   readonly sources: Iterable<ConfigSource>;
   /**
-   * How long the sources must stay unchanged before a change is applied, in milliseconds. This avoids using a
-   * half-written file.
+   * How long a source must stay unchanged before its change is applied, in milliseconds. This avoids using a
+   * half-written file. A source other than a file is used anyway once it has differed in ten reads in a row.
    *
    * @defaultValue 100. Editors need less time than that to write a file
    */
@@ -86,15 +93,14 @@ export class Config<Value> implements AsyncDisposable {
   #status: ConfigStatus = { version: 0, changedAt: 0, error: null, ignored: [] };
   #loggedWarnings: ReadonlySet<string> = new Set();
   /**
-   * The contents of the sources when they were last applied or rejected. An automatic reload that finds the same
-   * contents does nothing.
+   * A copy of the sources' contents when they were last applied or rejected. An automatic reload that finds the same
+   * contents does not run the schema, whose results may never be equal.
    */
-  #lastHandled: SourceSnapshot | null = null;
-  /**
-   * The contents of the sources at the last read. An automatic reload applies a change only after two equal reads in a
-   * row, because one read may catch a half-written file.
-   */
-  #lastRead: SourceSnapshot | null = null;
+  #lastHandled: unknown;
+  /** A copy of each source's contents at the last read, and in how many reads in a row they have changed. */
+  #lastRead: readonly { readonly contents: unknown; readonly changes: number }[] = [];
+  /** How many reads in a row have failed for a reason that may pass. */
+  #failures = 0;
 
   /** @internal */
   constructor(options: ConfigOptions<StandardSchema<unknown, Value>>) {
@@ -160,25 +166,36 @@ export class Config<Value> implements AsyncDisposable {
   }
 
   async #load(signal: AbortSignal, isExplicit: boolean): Promise<void> {
-    const snapshot = await readSources(this.#sources, signal);
-    const previous = this.#lastRead;
-    this.#lastRead = snapshot;
-    if (!isExplicit) {
-      if (isSameSnapshot(snapshot, this.#lastHandled)) return;
-      const isSettled = isSameSnapshot(snapshot, previous);
-      if (!isSettled) return this.#scheduler.changed();
-    }
+    const snapshot = await readSources(this.#sources, { signal, isExplicit, clock: this.#clock });
+    const { contents } = snapshot;
+    if (!this.#hasSettled(snapshot) && !isExplicit && !isDeepEqual(contents, this.#lastHandled))
+      return this.#scheduler.changed();
+    this.#lastRead = this.#lastRead.map((read) => ({ ...read, changes: 0 }));
+    this.#failures = snapshot.mayRecover ? this.#failures + 1 : 0;
+    if (this.#failures > 0) this.#scheduler.retryIn(exponentialMs(FIRST_RETRY_MS, this.#failures - 1, MAX_RETRY_MS));
+    if (!isExplicit && isDeepEqual(contents, this.#lastHandled)) return;
+    this.#lastHandled = contents;
     try {
       if (snapshot.problems.length > 0) throw new ConfigError(snapshot.problems);
       this.#apply(await unlessAborted(buildSettings(snapshot.layers, this.#schema), signal));
-      this.#lastHandled = snapshot;
     } catch (error) {
       if (isQuorateError(signal.reason, 'closed')) throw error;
-      this.#lastHandled = snapshot;
       if (isExplicit) this.#status = { ...this.#status, error };
       else this.#onError(error);
       throw error;
     }
+  }
+
+  /** Whether each source is as it was at the last read, or will never be, as when it returns a new token each time. */
+  #hasSettled({ contents, mustSettle }: SourceSnapshot): boolean {
+    this.#lastRead = contents.map((current, index) => {
+      const last = this.#lastRead[index];
+      const isSame = last === undefined || isDeepEqual(current, last.contents, { ignoresInstances: true });
+      return { contents: current, changes: isSame ? 0 : last.changes + 1 };
+    });
+    return this.#lastRead.every(
+      ({ changes }, index) => changes === 0 || (changes >= MAX_CHANGES && !mustSettle[index]),
+    );
   }
 
   #apply({ value, ignored, warnings }: BuiltSettings<Value>): void {
@@ -238,35 +255,38 @@ interface SourceSnapshot {
   readonly layers: readonly NamedLayer[];
   /** Errors from the sources that could not be read. */
   readonly problems: readonly ConfigProblem[];
+  /** For each source, a copy of its values or problems, and its layer's `mustSettle`. */
+  readonly contents: readonly unknown[];
+  readonly mustSettle: readonly boolean[];
+  /** Whether a source has failed for another reason than its contents. */
+  readonly mayRecover: boolean;
 }
 
 /** Reads all sources concurrently. If the signal aborts, sources that are still pending count as failed. */
-async function readSources(sources: readonly ConfigSource[], signal: AbortSignal): Promise<SourceSnapshot> {
+async function readSources(sources: readonly ConfigSource[], options: ConfigReadOptions): Promise<SourceSnapshot> {
+  let mayRecover = false;
   const layers: NamedLayer[] = [];
   const problems: (readonly ConfigProblem[])[] = [];
   const read = async (source: ConfigSource, index: number): Promise<void> => {
     const { name } = source;
     try {
-      layers[index] = { ...(await unlessAborted(Promise.resolve(source.read({ signal })), signal)), name };
+      layers[index] = { ...(await unlessAborted(Promise.resolve(source.read(options)), options.signal)), name };
     } catch (error) {
       const problem = { setting: '', message: reasonOf(error), place: name };
       problems[index] = error instanceof ConfigError ? error.problems : [problem];
+      mayRecover ||= !(error instanceof ConfigError);
     }
   };
   await Promise.all(sources.map(read));
-  return { layers: layers.flat(), problems: problems.flat() };
+  const contents = sources.map((_, index) => problems[index] ?? contentsOf(layers[index]!));
+  const mustSettle = sources.map((_, index) => layers[index]?.mustSettle === true);
+  return { layers: layers.flat(), problems: problems.flat(), contents, mustSettle, mayRecover };
 }
 
-/**
- * Whether two snapshots are equal. Used to skip unchanged settings, and to check that a file is no longer being
- * written.
- */
-function isSameSnapshot(a: SourceSnapshot, b: SourceSnapshot | null): boolean {
-  const contentOf = ({ layers, problems }: SourceSnapshot): unknown => [
-    problems,
-    layers.map(({ values, variables = {}, definitions = [] }) => [values, variables, [...definitions]]),
-  ];
-  return b !== null && isDeepEqual(contentOf(a), contentOf(b));
+/** Copies a layer's data, since its source may change the same objects later. */
+function contentsOf({ values, variables = {}, definitions = new Map() }: NamedLayer): unknown {
+  const contents = [values, variables, [...definitions]];
+  return tryOrUndefined(() => copyData(contents)) ?? contents; // validation rejects what is too deep to copy
 }
 
 /** Options of a {@link ReloadScheduler}. */
@@ -295,6 +315,7 @@ class ReloadScheduler {
   #isNextExplicit = false;
   /** Whether something changed after the last reload began. */
   #isStale = false;
+  #retryMs = Infinity;
   readonly #closing = new AbortController();
   /** Cancels the timer of the next reload. */
   #cancelTimer: Cancel = () => {};
@@ -308,6 +329,11 @@ class ReloadScheduler {
     if (this.#isStale) return;
     this.#isStale = true;
     if (this.#current === null && this.#next === null) this.#schedule();
+  }
+
+  /** Called during a reload, to limit the wait for the next one. */
+  retryIn(ms: number): void {
+    this.#retryMs = ms;
   }
 
   /** Runs a reload that starts no earlier than this call. Concurrent callers share the queued reload. */
@@ -324,6 +350,7 @@ class ReloadScheduler {
     this.#next = null;
     this.#isNextExplicit = false;
     this.#isStale = false;
+    this.#retryMs = Infinity;
     this.#cancelTimer();
     const { clock, timeoutMs, reload } = this.#options;
     const limit = { clock, timeoutMs, signal: this.#closing.signal, awaitsAction: true, letsProcessExit: true };
@@ -340,7 +367,7 @@ class ReloadScheduler {
 
   #schedule(): void {
     const { clock, settleMs, refreshMs } = this.#options;
-    const waitMs = this.#isStale ? settleMs : refreshMs;
+    const waitMs = this.#isStale ? settleMs : Math.min(refreshMs, this.#retryMs);
     this.#cancelTimer();
     if (this.#closing.signal.aborted || waitMs === Infinity) return;
     this.#cancelTimer = clock.after(waitMs, () => {

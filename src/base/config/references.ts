@@ -56,8 +56,8 @@ export class ReferenceResolver {
   readonly #settings: ConfigValues;
   /** The layers in order of precedence: the last source comes first. */
   readonly #layers: readonly ConfigLayer[];
-  readonly #reportProblem: ReportProblem;
-  readonly #warn: ReportProblem;
+  #reportProblem: ReportProblem;
+  #warn: ReportProblem;
   /** The expanded value of each setting, by path. An expansion in progress is marked, to detect cycles. */
   readonly #settingExpansions = new Map<string, Expansion | 'expanding'>();
   /** Caches the expanded value of each variable definition. */
@@ -85,8 +85,16 @@ export class ReferenceResolver {
     this.#warn = warn;
   }
 
-  /** Returns the settings with all references expanded. */
-  resolve(): ConfigValues {
+  /**
+   * Returns the settings with all references expanded.
+   *
+   * @param unused - the top-level names whose problems count only if another setting refers to them
+   */
+  resolve(unused: ReadonlySet<string> = new Set()): ConfigValues {
+    if (unused.size > 0) {
+      for (const [name, value] of Object.entries(this.#settings)) if (!unused.has(name)) this.#resolveAt([name], value);
+      this.#reportProblem = this.#warn = () => {};
+    }
     return (this.#resolveAt([], this.#settings).value ?? {}) as ConfigValues;
   }
 

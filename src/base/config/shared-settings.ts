@@ -1,4 +1,8 @@
-import type { ConfigSource, ConfigValues } from './source.js';
+import { waitAtMost } from '../waiting/index.js';
+import type { ConfigReadOptions, ConfigSource, ConfigValues } from './source.js';
+
+/** How long `reload` waits for the store before it uses the version that the watch has delivered. */
+const GET_MS = 2000;
 
 /** One version of the settings. */
 export interface NumberedSettings {
@@ -26,7 +30,19 @@ export function sharedSettings(settings: VersionedSettings, name = 'shared setti
   let latestSettings: NumberedSettings | null = null;
   return {
     name,
-    async read({ signal }) {
+    async read({ signal, clock, isExplicit }: Partial<ConfigReadOptions> & { readonly signal: AbortSignal }) {
+      const watched = latestSettings;
+      if (watched !== null && isExplicit === true) {
+        // The watch may lag behind a change that the caller has just made. In an outage, its last version has to do.
+        const asking = settings.get({ signal }).catch(() => undefined);
+        const current = await waitAtMost({ clock: clock!, timeoutMs: GET_MS, letsProcessExit: true }, asking);
+        if (
+          current !== undefined &&
+          latestSettings !== null &&
+          (latestSettings === watched || current.version > latestSettings.version)
+        )
+          latestSettings = current;
+      }
       const { version, value } = latestSettings ?? (await settings.get({ signal }));
       return { values: value as ConfigValues, placeOf: () => `${name}, version ${version}` };
     },

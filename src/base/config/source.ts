@@ -1,3 +1,6 @@
+import type { Clock } from '../core/clock.js';
+import type { ConfigProblem } from './config-error.js';
+
 /**
  * Settings by name. Values are strings, numbers, booleans, null, arrays and nested objects. Other values, such as
  * dates, are passed on unchanged.
@@ -25,6 +28,10 @@ export interface ConfigLayer {
   readonly variableOf?: (path: readonly string[]) => string | undefined;
   /** @internal Warnings about likely mistakes, each with its source location. */
   readonly warnings?: readonly string[];
+  /** @internal Whether the source may be half-written for as long as it keeps changing, as a file may. */
+  readonly mustSettle?: true;
+  /** @internal Problems that count only if the schema reads the setting. */
+  readonly conflicts?: readonly ConfigProblem[];
   /** @internal Settings that are named without a value. They count as not set. */
   readonly empty?: readonly (readonly string[])[];
 }
@@ -44,11 +51,19 @@ export interface ConfigSourceListener {
   readonly failed: (error: unknown) => void;
 }
 
+/** @internal What a `Config` passes to `read`. */
+export interface ConfigReadOptions {
+  readonly signal: AbortSignal;
+  readonly clock: Clock;
+  /** Whether the program has asked for this read, by opening the config or by `reload`. */
+  readonly isExplicit: boolean;
+}
+
 /** A source of settings: a file, the environment, a store, or your own function. */
 export interface ConfigSource {
   /** The name in error messages, such as `config.yaml`. */
   readonly name: string;
-  /** Reads all settings of this source. If it throws or rejects, the current settings stay. */
+  /** Reads all settings of this source. If it throws or rejects, the current settings stay, and it is read again later. */
   read(options: { readonly signal: AbortSignal }): ConfigLayer | Promise<ConfigLayer>;
   /** Reports changes to `listener` until the returned function is called. Optional. */
   watch?(listener: ConfigSourceListener): () => void;

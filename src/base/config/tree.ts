@@ -1,4 +1,5 @@
 /** Helpers that look up, merge and compare values in a tree of nested settings. */
+import { equalBytes, isBytes } from '../core/bytes.js';
 import { isInstance } from '../core/copies.js';
 import { isDate } from '../core/date.js';
 import { isPlain } from '../core/is-plain.js';
@@ -96,17 +97,19 @@ function hasOnlyIndexes(group: ConfigValues, list: readonly unknown[]): boolean 
 }
 
 /** Deep equality for raw or validated settings. */
-export function isDeepEqual(a: unknown, b: unknown): boolean {
+export function isDeepEqual(a: unknown, b: unknown, options = { ignoresInstances: false }): boolean {
   if (Object.is(a, b)) return true;
   if (isDate(a) && isDate(b)) return JSON.stringify(a) === JSON.stringify(b);
-  if (isInstance(a, Secret) && isInstance(b, Secret)) return isDeepEqual(a.reveal(), b.reveal());
+  if (isInstance(a, Secret) && isInstance(b, Secret)) return isDeepEqual(a.reveal(), b.reveal(), options);
+  if (isBytes(a) && isBytes(b)) return equalBytes(a, b);
   if (Array.isArray(a) && Array.isArray(b))
-    return a.length === b.length && a.every((item, i) => isDeepEqual(item, b[i]));
-  if (!isGroup(a) || !isGroup(b)) return false;
+    return a.length === b.length && a.every((item, i) => isDeepEqual(item, b[i], options));
+  if (!isGroup(a) || !isGroup(b))
+    return options.ignoresInstances && Object(a) === a && a?.constructor === b?.constructor;
   const names = Object.keys(a);
   return (
     names.length === Object.keys(b).length &&
-    names.every((name) => Object.hasOwn(b, name) && isDeepEqual(a[name], b[name]))
+    names.every((name) => Object.hasOwn(b, name) && isDeepEqual(a[name], b[name], options))
   );
 }
 

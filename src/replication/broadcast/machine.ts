@@ -19,6 +19,9 @@ export const DEFAULT_MAX_BUFFERED = 1000;
 /** The maximum number of values resent per request. A member that lacks more asks again. */
 const MAX_RESENT = 100;
 
+/** How often a value is requested although its sender has sent more than `maxKept` values since. */
+const MAX_HOPELESS_REQUESTS = 3;
+
 /**
  * For how many former members the last sequence number is remembered, so that their old values are not redelivered if
  * they rejoin.
@@ -42,7 +45,7 @@ export interface BroadcastOptions {
   /**
    * How long to wait for a missing value before skipping it and emitting `lost`, in milliseconds. Later values are held
    * back meanwhile.
-   * @defaultValue 10000: a member that is disconnected for a shorter time misses no value
+   * @defaultValue 10000: a member that is disconnected for a shorter time misses no value, up to `maxKept` per sender
    */
   readonly giveUpAfterMs?: number;
   /**
@@ -346,6 +349,16 @@ export class CausalBroadcastMachine extends BaseMachine<
     return newest - last;
   }
 
+  /** Skips the missing values up to `last`, and delivers the buffered values between them. */
+  #giveUpThrough(sender: NodeId, last: number): void {
+    const { seen, gaps } = this.state();
+    delete gaps[sender];
+    for (let count; (count = Math.min(this.#missingCount(sender), last - seen[sender]!)) > 0; this.#deliver()) {
+      seen[sender]! += count;
+      this.output({ type: 'lost', sender, count });
+    }
+  }
+
   /** Requests a sender's missing values from each member in turn, and reports them as lost after `giveUpAfterMs`. */
   #askForMissing(sender: NodeId, now: number): void {
     const { peers, seen, gaps } = this.state();
@@ -354,12 +367,16 @@ export class CausalBroadcastMachine extends BaseMachine<
     const last = seen[sender]!;
     if (gaps[sender]?.after !== last) gaps[sender] = { after: last, since: now, next: 0 };
     const gap = gaps[sender];
-    if (now - gap.since >= this.#options.giveUpAfterMs) {
-      seen[sender] = last + count;
-      delete gaps[sender];
-      return this.output({ type: 'lost', sender, count });
-    }
+    const { giveUpAfterMs, exchangeEveryMs, maxKept } = this.#options;
+    if (now - gap.since >= giveUpAfterMs) return this.#giveUpThrough(sender, last + count);
     const candidates = [sender, ...Object.keys(peers).filter((peer) => peer !== sender)];
+    // The sender has dropped its older values. Waiting for them would overflow the buffer, and so open the next gap.
+    const { known, run } = peers[sender]!;
+    const lastDropped = last >= (run ?? Infinity) ? (known[sender] ?? 0) - maxKept : 0; // a restart skips numbers
+    if (last < lastDropped && now - gap.since >= Math.min(candidates.length, MAX_HOPELESS_REQUESTS) * exchangeEveryMs) {
+      this.#giveUpThrough(sender, lastDropped);
+      return this.#askForMissing(sender, now);
+    }
     this.send(candidates[gap.next]!, { type: 'missing', sender, first: last + 1, last: last + count });
     gap.next = (gap.next + 1) % candidates.length;
   }

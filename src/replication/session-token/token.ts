@@ -94,7 +94,8 @@ export function splitToken(
 }
 
 /**
- * Formats a token as printable ASCII, for headers and cookies: `1:orders=2.50;users=1.900`.
+ * Formats a token as printable ASCII, such as `1:orders=2.50;users=1.900`. For a cookie, which would end at the `;`,
+ * pass the result to `encodeURIComponent`.
  *
  * @throws InvalidOptionError when the argument is not a valid token, or names more than 1000 shards
  */
@@ -110,16 +111,26 @@ export function formatToken(token: SessionToken | string): string {
 }
 
 /**
- * Parses an untrusted string into a token. The empty string is the token of a session that has seen nothing.
+ * Parses an untrusted string into a token. The empty string is the token of a session that has seen nothing. The
+ * string may be encoded by `encodeURIComponent`, as it must be in a cookie.
  *
  * @throws MalformedError when the string is not in the format of {@link formatToken}
  */
 export function parseToken(text: string): SessionToken {
   if (text === '') return {};
-  if (typeof text !== 'string' || !text.startsWith(`${VERSION}:`)) throw malformedError();
+  if (typeof text !== 'string' || !decodeToken(text).startsWith(`${VERSION}:`)) throw malformedError();
   const parts = partsOf(text);
   if (parts.length > MAX_SHARDS) throw malformedError();
   return Object.fromEntries(parts.map(parseShard));
+}
+
+/** Removes the percent-encoding of a cookie, if the token has one. @throws MalformedError */
+export function decodeToken(text: string): string {
+  try {
+    return /^1%3A/i.test(text) ? decodeURIComponent(text) : text;
+  } catch {
+    throw malformedError();
+  }
 }
 
 /** Appends markers for retired and covered shards to a token string, as many as fit within the size limits. */
@@ -154,7 +165,9 @@ export function droppedShardsOf(text: string): Map<string, Position> {
 }
 
 function partsOf(text: string): string[] {
-  const parts = text.slice(VERSION.length + 1).split(';', MAX_SHARDS + 1);
+  const parts = decodeToken(text)
+    .slice(VERSION.length + 1)
+    .split(';', MAX_SHARDS + 1);
   return parts[0] === '' ? [] : parts;
 }
 

@@ -129,7 +129,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     checkCall(work, checkOptionKeys('read', options, 'session maxAgeMs timeoutMs signal', this.#settings));
     const run = ({ node }: Route): Promise<Result> =>
       this.#settings.servers.get(node)!.connection(async (query) => work(query, node as Name));
-    return this.#call('read', run, options, () => true);
+    return this.#call('read', run, options, () => true, { runsQueries: true });
   }
 
   async write<Result>(
@@ -147,7 +147,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
         return result;
       });
     // Do not retry if part of the transaction has already been committed.
-    return this.#call('write', run, options, () => statements?.isPartlyCommitted !== true);
+    return this.#call('write', run, options, () => statements?.isPartlyCommitted !== true, { runsQueries: true });
   }
 
   async readOn<Result>(
@@ -206,7 +206,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     work: Work<Result>,
     options: ReadRouteOptions,
     mayRetry: () => boolean,
-    attempt = 1,
+    { attempt = 1, runsQueries = false } = {},
   ): Promise<Result> {
     const { session, signal, timeoutMs = this.#settings.timeoutMs } = options;
     const seen = session === undefined ? EMPTY_HISTORY : this.#entries.seenBy(session);
@@ -225,9 +225,9 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
       const willRetry = attempt < MAX_ATTEMPTS && isRetryable(route, error) && mayRetry();
       // Advance the session even though the call failed: its work may have read data, or committed, before it threw.
       if (session !== undefined && !willRetry) this.#recordRead(session, route, seen);
-      this.#onFailure(route, error);
+      this.#onFailure(route, error, runsQueries);
       if (!willRetry) throw error;
-      return this.#call(kind, work, options, mayRetry, attempt + 1);
+      return this.#call(kind, work, options, mayRetry, { attempt: attempt + 1, runsQueries });
     }
     this.#cluster.release(route, false);
     if (session === undefined) return result;
@@ -251,12 +251,14 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   /**
    * Releases the route of a call whose work has thrown, and marks the server as failed if its connection was lost. The
    * numeric codes are PostgreSQL's and MySQL's errors for a write on a read-only server.
+   *
+   * @param runsQueries - whether the router ran the statements, so that a lost connection is `database-unavailable`
    */
-  #onFailure(route: Route, error: unknown): void {
+  #onFailure(route: Route, error: unknown, runsQueries: boolean): void {
     const isUnavailable = isQuorateError(error, 'database-unavailable');
     const cause = isUnavailable ? error.cause : error;
     const isWriteOnReplica = route.kind === 'replica' && hasCode(cause, '25006', 1290, 1792, 1836);
-    const isServerLost = !isWriteOnReplica && (isUnavailable || classifySqlError(cause) === 'lost');
+    const isServerLost = !isWriteOnReplica && (isUnavailable || (!runsQueries && classifySqlError(cause) === 'lost'));
     if (isServerLost) this.#cluster.fail(route.node, error);
     this.#cluster.release(route, isServerLost);
     if (isWriteOnReplica) {

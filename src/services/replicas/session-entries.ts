@@ -3,7 +3,7 @@
  * that has caught up.
  */
 import { MalformedError } from '../../base/core/errors.js';
-import { Session, type Position, type SessionToken } from '../../replication/session-token/token.js';
+import { Session, type Position, type SessionToken, decodeToken } from '../../replication/session-token/token.js';
 import { includes, type LogMark, type Observation } from './observation.js';
 
 /** The maximum length of a session token, which is the size limit of a cookie. */
@@ -140,18 +140,10 @@ export function sessionOf(token: unknown): Session {
   if (token === undefined || token === null) return session;
   if (typeof token !== 'string') throw malformedError('is not a string');
   if (token.length > MAX_TOKEN_LENGTH) throw malformedError(`is longer than ${MAX_TOKEN_LENGTH} characters`);
-  const text = /^1%3A/i.test(token) ? percentDecode(token) : token;
+  const text = decodeToken(token);
   if (/[^!-~]/.test(text)) throw malformedError('has invalid characters');
   session.receive(text);
   return session;
-}
-
-function percentDecode(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    throw malformedError('has a broken percent-encoding');
-  }
 }
 
 function malformedError(problem: string): MalformedError {

@@ -238,3 +238,12 @@ it('each abandoned gap is reported with its own count of lost values', () => {
   group.settle(30_000);
   expect(group.outputs['b']).toMatchObject([{ count: 3 }, { value: '4' }, { count: 2 }, { value: '7' }]);
 });
+
+it('gives up values that their sender has dropped within a second, and still gets those that it keeps', () => {
+  const group = new Group(['a', 'b']);
+  for (let n = 1; n <= 1500; n++) group.broadcast('a', `${n}`);
+  group.sent.length = 0;
+  group.settle(3500);
+  const values = group.values('b');
+  expect([values[0], values[1], values.length]).toEqual(['lost a', '501', 1001]);
+});

@@ -1,6 +1,14 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Histogram } from '../../../src/entries/core.js';
-import { callSpans, collector, counter, exportMetrics, histogram, Metrics } from '../../../src/entries/metrics.js';
+import {
+  callSpans,
+  collector,
+  counter,
+  exportMetrics,
+  gauge,
+  histogram,
+  Metrics,
+} from '../../../src/entries/metrics.js';
 import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
@@ -134,4 +142,17 @@ it('exportMetrics exports every series once, including metrics added later', () 
   telemetry.collect();
   const series = ['x_total', 'y_total', 'z_total'].flatMap((name) => [2, 3, 5].map((n) => [name, n, { n: `${n}` }]));
   expect(telemetry.recorded.slice(0, -2)).toEqual(series);
+});
+
+it('exportMetrics reports 0 for a gauge that has vanished, since the SDK would repeat its last value', () => {
+  const metrics = new Metrics();
+  const remove = metrics.add(
+    collector(() => 1, [gauge('x_primary', 'X.', (value) => value)]),
+    { node: 'a' },
+  );
+  exportMetrics(metrics, telemetry.api, { onWarning });
+  telemetry.collect();
+  remove();
+  telemetry.collect();
+  expect(telemetry.recorded.filter(([name]) => name === 'x_primary').map(([, value]) => value)).toEqual([1, 0]);
 });

@@ -13,6 +13,7 @@ import { ConfigError } from '../config-error.js';
 import type { ConfigLayer, ConfigSource, ConfigSourceListener } from '../source.js';
 import { groupByName } from '../tree.js';
 import { ambiguityWarning, parseDotenv, templateOf } from './dotenv.js';
+import { FileChanges } from './file-changes.js';
 import { parseJson } from './json.js';
 import { withLikelyCause, LineError, type ParsedFile } from './lines.js';
 import { readTextFile } from './text-file.js';
@@ -73,12 +74,15 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
   const isOptional = checkBoolean('optional', options.optional ?? false);
   const format = options.format ?? formatOf(name);
   const watchers = new Set<FileWatcher>();
+  const changes = new FileChanges(async () => {
+    for (const watch of watchers) await watch.refresh();
+    return readTextFile(name, MAX_BYTES);
+  });
   return {
     name,
     async read() {
       try {
-        for (const watch of watchers) await watch.refresh();
-        const text = await readTextFile(name, MAX_BYTES);
+        const text = await changes.read();
         // A full disk can leave an empty file. Accepting it would reset all its settings.
         if (text.trim() === '') throw fileError(name, 'the file is empty; if that is intended, add a comment to it');
         const {
@@ -95,10 +99,10 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
         const warnings = lineWarnings.flatMap((warning) =>
           warning.message === undefined ? [] : `${name}:${warning.line}: ${warning.message}`,
         );
-        return { ...layer, placeOf, warnings } as ConfigLayer;
+        return { ...layer, placeOf, warnings, mustSettle: true } as ConfigLayer;
       } catch (error) {
         const isMissing = (error as { readonly code?: unknown }).code === 'ENOENT';
-        if (isMissing && isOptional) return { values: {} };
+        if (isMissing && isOptional) return { values: {}, mustSettle: true };
         if (isMissing) throw fileError(name, 'the file does not exist; create it, or pass optional: true');
         if (isQuorateError(error, 'too-large')) throw fileError(name, `the file has more than ${MAX_BYTES} bytes`);
         if (isQuorateError(error, 'malformed')) throw fileError(name, reasonOf(error.cause));
@@ -107,10 +111,12 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
       }
     },
     watch(listener) {
-      const watch = new FileWatcher(name, listener);
+      const events = changes.filterEvents(() => listener.changed());
+      const watch = new FileWatcher(name, { changed: events.onEvent, failed: (error) => listener.failed(error) });
       watchers.add(watch);
       return () => {
         watchers.delete(watch);
+        events.close();
         watch.close();
       };
     },

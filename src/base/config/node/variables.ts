@@ -4,7 +4,7 @@
  */
 import { InvalidOptionError } from '../../core/errors.js';
 import { checkOptionKeys, checkOptions, checkRecord } from '../../core/options.js';
-import { ConfigError } from '../config-error.js';
+import { ConfigError, type ConfigProblem } from '../config-error.js';
 import type { ConfigSource, ConfigValues } from '../source.js';
 import { isGroup, pathKey, type Path } from '../tree.js';
 
@@ -42,10 +42,16 @@ export function checkVariables(options: VariablesOptions): VariablesOptions {
   return { ...(prefix !== undefined && { prefix }), names };
 }
 
-/** Converts variables to settings by their names. @throws ConfigError if two variables define the same setting */
+/**
+ * Converts variables to settings by their names.
+ *
+ * @param conflicts - collects the variables that define a setting again
+ * @throws ConfigError for such a variable, without `conflicts`
+ */
 export function variablesToSettings(
   variables: Readonly<Record<string, string | undefined>>,
   { prefix, names = {} }: VariablesOptions,
+  conflicts?: ConfigProblem[],
 ): SettingVariables {
   const values = newGroup();
   const variableByPath = new Map<string, string>();
@@ -55,7 +61,9 @@ export function variablesToSettings(
     variableByPath.set(pathKey(path), variable);
     if (setIfAbsent(values, path, text)) continue;
     const message = 'is set twice, or both as a value and as an object; remove one of the variables';
-    throw new ConfigError([{ setting: path.join('.'), message, place: variable }]);
+    const problem = { setting: path.join('.'), message, place: variable };
+    if (conflicts === undefined) throw new ConfigError([problem]);
+    conflicts.push(problem);
   }
   return { values, variableOf: (path) => variableByPath.get(pathKey(path)) };
 }
@@ -112,8 +120,10 @@ export function environment(options: EnvironmentOptions = {}): ConfigSource {
       const userVariables = Object.entries(variables).filter(
         ([name]) => !links.has(name) || Object.hasOwn(names, name),
       );
-      const { values, variableOf } = variablesToSettings(Object.fromEntries(userVariables), checked);
-      return { values, placeOf: variableOf, variableOf, variables };
+      // Without a prefix, most variables belong to other programs, such as both `no_proxy` and `NO_PROXY`.
+      const conflicts = prefix === '' ? [] : undefined;
+      const { values, variableOf } = variablesToSettings(Object.fromEntries(userVariables), checked, conflicts);
+      return { values, placeOf: variableOf, variableOf, variables, ...(conflicts && { conflicts }) };
     },
   };
 }

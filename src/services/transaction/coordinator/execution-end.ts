@@ -18,3 +18,15 @@ export type Interruption =
 
 /** The saga function's encoded result, or the reason why it did not return. */
 export type ExecutionEnd = { readonly type: 'returned'; readonly output: string } | Interruption;
+
+/** Why a run stopped working on its transaction. */
+export type RunOutcome =
+  /** The transaction has finished. */
+  | { readonly type: 'ended'; readonly state: 'committed' | 'aborted'; readonly output: string }
+  /** The transaction is suspended until its next attempt, or until a sleep or an event wakes it. */
+  | { readonly type: 'waits'; readonly dueInMs: number; readonly problem: string | null }
+  /** The claim was released on shutdown. */
+  | { readonly type: 'left' }
+  /** The claim was lost to another process. */
+  | { readonly type: 'lost' }
+  | { readonly type: 'failed'; readonly error: unknown };

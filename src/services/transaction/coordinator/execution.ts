@@ -1,11 +1,9 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { asInterruption } from '../../../base/core/interruption.js';
-import { warnerOf } from '../../../base/core/report.js';
 import { deferred, onDeadline, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
-import { isBugInSaga } from './abort-causes.js';
-import type { ChildCall, Children } from './children.js';
+import { pauseReasonOf } from './abort-causes.js';
 import type { Backoff } from './paused-steps.js';
 import { StepRunner } from './step-runner.js';
 import { CodeChangeDetector } from './code-change-detector.js';
@@ -16,14 +14,14 @@ import type { EventRef, StepBeginRecord, StoredStepOutcome } from './history.js'
 import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import { encodeResult, valueOf, type StoredResult } from './results.js';
-import { createSagaStep, type StepCall } from './saga-step.js';
+import { createSagaStep, type SagaStepHost, type StepCall } from './saga-step.js';
 import type { AnySaga, FunctionStepOptions } from './saga.js';
 import { StepFactory } from './step-factory.js';
 import { MAX_IN_MEMORY_WAIT_MS, isPivot, mayHaveHappened, type Delivery, type ExecutedStep } from './step.js';
 import { StepErrorCodec } from './error-codec.js';
 import { OutcomeQueue } from './outcome-queue.js';
 import { collectVotes, isHeld } from './votes.js';
-import type { Wait, WaitCall } from './wait-call.js';
+import { warnOfRacedSelect, type Wait, type WaitCall } from './wait-call.js';
 import { Waits } from './waits.js';
 import type { ExecutionEnd, Interruption } from './execution-end.js';
 
@@ -44,6 +42,7 @@ export class Execution {
   /** The steps in call order. Excludes waits, which have no side effects. */
   readonly steps: ExecutedStep[] = [];
   readonly waits: Waits;
+  readonly runner: StepRunner;
   /** Set once the function has called `continueAsNew`, which counts as returning. */
   continuation: Continuation | undefined;
   /** Set once the transaction has aborted. A step that still succeeds afterwards is compensated again. */
@@ -52,7 +51,6 @@ export class Execution {
   readonly #definition: AnySaga;
   readonly #ledger: SagaLedger;
   readonly #settings: CoordinatorSettings;
-  readonly #runner: StepRunner;
   readonly #outcomeQueue: OutcomeQueue;
   readonly #controller = new AbortController();
   readonly #ended = deferred<ExecutionEnd>();
@@ -97,7 +95,7 @@ export class Execution {
     this.#outcomeQueue = new OutcomeQueue(settings.nextTurn, () => this.#isParallel, this.#checkEnded);
     const outcomes = { onStepDone: this.#onStepDone.bind(this), onStepFailed: this.#onStepFailed.bind(this) };
     this.waits = new Waits(ledger, settings, { wake: this.#checkEnded, ...outcomes });
-    this.#runner = new StepRunner(definition, ledger, settings, {
+    this.runner = new StepRunner(definition, ledger, settings, {
       signal: this.#controller.signal,
       mayAttempt: () => this.#mayAttempt(),
       hasEnded: () => this.#hasEnded,
@@ -183,10 +181,6 @@ export class Execution {
     return this.steps.some((step) => isPivot(step) && mayHaveHappened(step.effect));
   }
 
-  get children(): Children {
-    return this.#runner.children;
-  }
-
   /** Steps that have a record, and that the function has not called. */
   get uncalledLabels(): readonly string[] {
     return [...this.#uncalledLabels];
@@ -199,9 +193,9 @@ export class Execution {
   }
 
   get #pendingRetry(): Interruption | null {
-    if (this.#requestedRetry !== null || !this.waits.paused.hasBackoff) return this.#requestedRetry;
-    const step = this.waits.paused.stepToReleaseFor(Math.max(MAX_IN_MEMORY_WAIT_MS, this.#holdMs));
-    return step === undefined ? null : { type: 'retry-later', attempts: step.attempts, problem: step.problem! };
+    return (
+      this.#requestedRetry ?? this.waits.paused.releaseRequest(() => Math.max(MAX_IN_MEMORY_WAIT_MS, this.#holdMs))
+    );
   }
 
   #pause(step: ExecutedStep, backoff: Backoff | undefined): Promise<void> {
@@ -288,39 +282,17 @@ export class Execution {
       mayBeStartupError &&
       (isUninitialized(error) || (this.#uncalledLabels.size > 0 && this.#replayProblem === undefined))
     ) {
-      this.#runner.postpone(error);
-      this.#checkEnded();
-    } else if (this.#isCausedByCodeChange(error))
-      this.#suspendForOperator(
-        `its function has changed, and now throws: ${fullReasonOf(error)}; fix or roll back the release, or abort it`,
-      );
-    else if (this.#pausesFor(error))
-      this.#suspendForOperator(`its function throws: ${fullReasonOf(error)}; deploy a fixed function, or abort it`);
+      this.runner.postpone(error);
+      return this.#checkEnded();
+    }
+    const hasNewOutcome = this.#lastOrder !== this.#ledger.history.lastOrder;
+    const replay = this.#replayProblem === undefined ? { uncalledLabels: this.uncalledLabels, hasNewOutcome } : null;
+    const problem = pauseReasonOf(this.#definition, this.#ledger, error, replay);
+    if (problem !== undefined) this.#suspendForOperator(problem);
     else if (this.#checkDeterminism()) this.interrupt({ type: 'threw', error });
   }
 
-  #pausesFor(error: unknown): boolean {
-    const mayAbort = this.#ledger.state === 'open';
-    return this.#definition.options.pauseOnBug === true && mayAbort && isBugInSaga(this.#definition, error);
-  }
-
-  /**
-   * Whether the saga function probably threw because its code has changed since the transaction started. Such an error
-   * must not abort the transaction.
-   */
-  #isCausedByCodeChange(error: unknown): boolean {
-    const { history } = this.#ledger;
-    if (storedError(error).step !== undefined || this.#replayProblem !== undefined) return false;
-    const earlierRunGotFurther = this.uncalledLabels.some((label) => history.traitsOf(label) !== undefined);
-    if (error instanceof TypeError || error instanceof ReferenceError)
-      return earlierRunGotFurther || history.version < (this.#definition.options.version ?? 1);
-    // Other errors count only during pure replay, because a new step outcome could legitimately cause them.
-    return earlierRunGotFurther && this.#lastOrder === history.lastOrder;
-  }
-
-  /**
-   * Stores the last step failure, which was left unrecorded for a retry. Called when the transaction aborts instead.
-   */
+  /** Stores the last step failure, which was left unrecorded for a retry, when the transaction aborts instead. */
   storeLastFailure(): void {
     this.#storeFailure();
   }
@@ -330,15 +302,8 @@ export class Execution {
     return this.#interruption === null && !this.#hasEnded;
   }
 
-  readonly #callStep = (
-    call: StepCall,
-    name: string,
-    action: unknown,
-    options: FunctionStepOptions<unknown>,
-    child?: ChildCall,
-  ): void => {
-    const step = this.#createStep(name, action, options);
-    step.child = child;
+  readonly #callStep: SagaStepHost['step'] = (call, name, action, options, child) => {
+    const step = Object.assign(this.#createStep(name, action, options), { child });
     this.steps.push(step);
     this.#call(step, call);
   };
@@ -350,7 +315,9 @@ export class Execution {
       const problem = `its function has changed, and ${step.label} began with other events; run it with the earlier function`;
       return this.#isReplayOnly ? undefined : this.#suspendForOperator(problem);
     }
-    if (wait.type === 'select' && this.#awaitedSteps.size > 0) this.#warnOfRacedSelect(wait);
+    const open =
+      wait.type === 'select' ? [...this.#awaitedSteps.keys()].flatMap((one) => this.#waitSteps.get(one) ?? []) : [];
+    warnOfRacedSelect(this.#definition.name, wait, open, this.#settings);
     this.#waitSteps.set(step, wait);
     const { previous, isReplaced } = wait.type === 'event' ? this.waits.eventCalls.add(wait) : {};
     if (previous && isReplaced) {
@@ -362,16 +329,6 @@ export class Execution {
       );
     this.#call(step, call, isReplaced ? previous?.label : undefined);
   };
-
-  /** Warns if an earlier `select` is still open for one of the same events, as it is after it has lost a race. */
-  #warnOfRacedSelect({ step, events = [] }: WaitCall): void {
-    const earlier = [...this.#awaitedSteps.keys()].filter(({ cause }) => cause !== step.cause);
-    const name = earlier.flatMap((one) => this.#waitSteps.get(one)?.events ?? []).find((one) => events.includes(one));
-    if (name === undefined) return;
-    const problem = `the saga ${this.#definition.name} selects ${name} while an earlier select for it is open, which will take that event`;
-    const remedy = "do not race a select: to cancel a step, use the step's option cancelOn";
-    warnerOf(this.#settings)(problem, 'unsafe-setting', () => `${problem}; ${remedy}`);
-  }
 
   #call(step: ExecutedStep, call: StepCall, replaces?: string): void {
     this.#uncalledLabels.delete(step.label);
@@ -396,11 +353,7 @@ export class Execution {
     if (this.#lastDelivered && !this.#outcomeQueue.isIdle) this.#lastDelivered.wasOutcomeActedOn = true;
   }
 
-  /**
-   * Checks that neither a code change nor a restored error has sent the function down a different path.
-   *
-   * @returns whether the function may continue
-   */
+  /** Whether the function may continue: neither a code change nor a restored error has changed its path. */
   #checkDeterminism(next?: ExecutedStep): boolean {
     const isDeciding = next === undefined || isPivot(next);
     const isReversible = !isDeciding && next.branch.cancel !== undefined;
@@ -434,14 +387,14 @@ export class Execution {
       // The extra 0.5 queues this step after all stored outcomes, and before any new outcome.
       if (this.#ledger.isResumed || wait !== undefined)
         await new Promise<void>((resolve) => this.#outcomeQueue.add(lastOrder + 0.5, resolve));
-      if (this.#isReplayOnly) await this.#runner.recall(step);
+      if (this.#isReplayOnly) await this.runner.recall(step);
       else if (step.hasOtherKind || this.#ledger.history.isOtherThanChild(label, step.child !== undefined))
         this.#suspendForOperator(`${label} began as another kind of step; run it with the earlier function`);
       else if (this.#checkDeterminism(step)) {
         const isDeciding = isPivot(step) && this.#ledger.state === 'open' && !this.isAtPivot;
         if (isDeciding && this.steps.some(isHeld)) await collectVotes(this.#ledger.id, this.steps);
-        if (wait !== undefined && this.#interruption === null) this.#runner.startCompensations();
-        await (wait === undefined ? this.#runner.run(step, beginRecord) : this.waits.begin(wait, beginRecord));
+        if (wait !== undefined && this.#interruption === null) this.runner.startCompensations();
+        await (wait === undefined ? this.runner.run(step, beginRecord) : this.waits.begin(wait, beginRecord));
       }
     });
   }
@@ -538,8 +491,7 @@ export class Execution {
     this.#mayBeComputing ||= wait?.events !== undefined || call.promise.isUsed;
     if ('value' in delivery)
       return call.resolve(wait?.events ? this.waits.inbox.deliver(delivery.value as EventRef[]) : delivery.value);
-    const { details } = Object(delivery.thrown) as { readonly details?: { readonly event: string } };
-    if (wait === undefined && step.slot !== undefined) this.waits.markCancellation(details!.event, step.slot);
+    if (wait === undefined) this.waits.markCancellation(step, delivery.thrown);
     setErrorStep(delivery.thrown, step.label);
     call.reject(delivery.thrown);
   }

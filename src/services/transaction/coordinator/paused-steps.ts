@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { onDeadline } from '../../../base/waiting/index.js';
+import type { Interruption } from './execution-end.js';
 import type { ExecutedStep } from './step.js';
 
 /** A step's wait before its next attempt. */
@@ -53,12 +54,15 @@ export class PausedSteps {
     resume?.();
   }
 
-  /** The step for whose retry the saga should be released: a stuck one, or the first if none is due within `limitMs`. */
-  stepToReleaseFor(limitMs: number): ExecutedStep | undefined {
-    if (!this.hasBackoff) return undefined;
-    const [backoffs, soonAgeMs] = [[...this.#backoffs], this.#ageMs() + limitMs];
-    const isDueSoon = backoffs.some(([, { untilAgeMs, isStuck }]) => !isStuck && untilAgeMs <= soonAgeMs);
-    return isDueSoon ? undefined : backoffs[0]![0];
+  /** A request to release the saga for a retry, unless a step that is not stuck is due within the limit. */
+  releaseRequest(limitMs: () => number): Interruption | null {
+    const [step] = this.#backoffs.keys();
+    if (step === undefined) return null;
+    const soonAgeMs = this.#ageMs() + limitMs();
+    const isDueSoon = [...this.#backoffs.values()].some(
+      ({ untilAgeMs, isStuck }) => !isStuck && untilAgeMs <= soonAgeMs,
+    );
+    return isDueSoon ? null : { type: 'retry-later', attempts: step.attempts, problem: step.problem! };
   }
 
   /** Leaves the steps paused for good, as if the process had exited. */

@@ -6,14 +6,14 @@ import { storableReason } from '../../../io/sql/table.js';
 import { preparedBranches } from '../branch.js';
 import { ABORT, CONTINUES } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
-import { isBugInSaga, isUnexpectedAbort } from './abort-causes.js';
+import { unexpectedAbortError } from './abort-causes.js';
 import { parentOf, tellParent } from './child-records.js';
 import { childRecordNames } from './children.js';
 import type { DeferredCreation } from './deferred-creation.js';
 import { continueAsNew, type Continuation } from './continuation.js';
-import { isNonRetryable, storedError, TransactionAbortedError } from './errors.js';
+import { isNonRetryable, storedError } from './errors.js';
 import { Execution } from './execution.js';
-import type { ExecutionEnd } from './execution-end.js';
+import type { ExecutionEnd, RunOutcome } from './execution-end.js';
 import { finishSteps, type FinishResult } from './finish.js';
 import { StepErrorCodec } from './error-codec.js';
 import { ClaimLostError, SagaLedger, NotCommittedError } from './ledger.js';
@@ -23,6 +23,7 @@ import {
   needsConfirm,
   needsEarlyCancel,
   removedStepsWithEffect,
+  reportRemovedSteps,
   missingHandlerProblems,
   missingHandlerMessage,
   uncompensatableSteps,
@@ -37,18 +38,6 @@ import { reportUnreadEvents } from './unread-events.js';
 import { unrecordedSteps } from './unrecorded.js';
 import { collectVotes, isHeld, withdrawVotes } from './votes.js';
 import { traceRun } from './traced.js';
-
-/** Why a run stopped working on its transaction. */
-export type RunOutcome =
-  /** The transaction has finished. */
-  | { readonly type: 'ended'; readonly state: 'committed' | 'aborted'; readonly output: string }
-  /** The transaction is suspended until its next attempt, or until a sleep or an event wakes it. */
-  | { readonly type: 'waits'; readonly dueInMs: number; readonly problem: string | null }
-  /** The claim was released on shutdown. */
-  | { readonly type: 'left' }
-  /** The claim was lost to another process. */
-  | { readonly type: 'lost' }
-  | { readonly type: 'failed'; readonly error: unknown };
 
 /**
  * Advances a claimed transaction as far as possible: runs its function, records the decision, and then confirms or
@@ -313,7 +302,8 @@ export class SagaRun {
       child !== undefined || (traits.length > 0 && effect !== 'none');
     if (ledger.isResumed || this.#parent !== undefined || execution.steps.some(mayNeedWork) || ledger.isWriting)
       await ledger.write({ state: 'aborting', output, attempts: 0 });
-    if (isUnexpectedAbort(this.#definition, error, execution.steps)) this.#reportAbort(error);
+    const unexpected = unexpectedAbortError(this.#definition, ledger.id, error, execution.steps);
+    if (unexpected !== undefined) this.#settings.report.aborted(ledger.id, unexpected.message, unexpected);
     await execution.endSteps(GRACE_MS);
     execution.isAbandoned = true;
     // If an earlier owner stored no records, it may have run further steps after a step whose result only its branch
@@ -322,19 +312,6 @@ export class SagaRun {
     if (!wasReplayed && ledger.history.mayHaveUnrecordedSteps && execution.steps.some(needsRecall))
       return this.#retryLater(0, null);
     return this.#finish('aborted', output, { hasReturned: false });
-  }
-
-  #reportAbort(cause: unknown): void {
-    const { id } = this.#ledger;
-    const aborted = new TransactionAbortedError(id, cause, storedError(cause).step, 'unknown');
-    const advice = isBugInSaga(this.#definition, cause)
-      ? '; throw a FinalError to abort on purpose, and set pauseOnBug'
-      : '';
-    this.#settings.report.aborted(
-      id,
-      aborted.message + advice,
-      Object.assign(aborted, { message: aborted.message + advice }),
-    );
   }
 
   /** Releases an aborting transaction until its children have ended. */
@@ -370,7 +347,7 @@ export class SagaRun {
   ): Promise<RunOutcome> {
     const [ledger, stepsToFinish, isCommit] = [this.#ledger, this.#stepsToFinish, state === 'committed'];
     const { steps } = stepsToFinish;
-    const running = isCommit ? [] : await this.#execution.children.abortAll(steps);
+    const running = isCommit ? [] : await this.#execution.runner.children.abortAll(steps);
     if (running.length > 0) return this.#awaitChildren(running);
     const reason = isCommit ? null : ((JSON.parse(output) as StoredResult).error ?? {});
     const plan = {
@@ -400,7 +377,8 @@ export class SagaRun {
       const parent = this.#parent;
       if (parent) await ledger.callStore(() => tellParent(this.#settings.store, parent, { state, output: stored }));
       await ledger.write({ state, output: stored, problem: null }, isDurable);
-      if (isCommit) this.#reportRemovedSteps([...removedStepsWithEffect(stepsToFinish), ...unrecorded]);
+      if (isCommit)
+        reportRemovedSteps(ledger.id, [...removedStepsWithEffect(stepsToFinish), ...unrecorded], this.#settings);
       if (!isCommit || this.#mayHaveEvents) await reportUnreadEvents(ledger.id, this.#execution.waits, this.#settings);
       return { type: 'ended', state, output: stored };
     }
@@ -462,13 +440,6 @@ export class SagaRun {
       problems.push(`reading its steps from a fence fails: ${fullReasonOf(error)}`);
       return [];
     });
-  }
-
-  #reportRemovedSteps(labels: readonly string[]): void {
-    if (labels.length === 0) return;
-    const { id } = this.#ledger;
-    const message = `transaction ${id} committed with ${labels.join(', ')}, which its function no longer has. If a step was renamed, its work was done twice. If the old step is still reserved or prepared, end it yourself`;
-    this.#settings.report.changed(id, message, new QuorateError('needs-attention', message, { outcome: 'unknown' }));
   }
 
   /** Releases the claim until the next attempt. */

@@ -20,7 +20,7 @@ export interface StepCall {
 }
 
 /** Receives a saga function's calls after their arguments have been validated. */
-interface SagaStepHost {
+export interface SagaStepHost {
   step(call: StepCall, name: string, action: unknown, options: FunctionStepOptions<unknown>, child?: ChildCall): void;
   wait(call: StepCall, wait: Wait): void;
   /** @param input - the encoded input of the next run */

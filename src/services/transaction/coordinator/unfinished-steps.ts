@@ -2,8 +2,9 @@
  * Decides which steps of a saga still need a confirmation or a compensation when it ends, and which of them need an
  * operator because the saga function cannot provide one.
  */
-import type { StoredError } from './errors.js';
+import { needsAttentionError, type StoredError } from './errors.js';
 import type { History } from './history.js';
+import type { CoordinatorSettings } from './options.js';
 import { isPivot, mayHaveHappened, type ExecutedStep } from './step.js';
 
 /** The steps of a transaction that is about to commit or abort. */
@@ -109,4 +110,10 @@ export function removedStepsWithEffect({ uncalledLabels, history }: StepsToFinis
     const [{ effect }, traits] = [history.progressOf(label)!, history.traitsOf(label)];
     return traits === undefined ? mayHaveHappened(effect) : effect === 'done' && traits.includes('cancel');
   });
+}
+
+export function reportRemovedSteps(id: string, labels: readonly string[], { report }: CoordinatorSettings): void {
+  if (labels.length === 0) return;
+  const message = `transaction ${id} committed with ${labels.join(', ')}, which its function no longer has. If a step was renamed, its work was done twice. If the old step is still reserved or prepared, end it yourself`;
+  report.changed(id, message, needsAttentionError(message));
 }

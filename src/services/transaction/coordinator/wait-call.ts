@@ -1,6 +1,7 @@
 /** The calls with which a saga function waits, and the validation of their arguments. */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
+import { warnerOf, type LogOptions } from '../../../base/core/report.js';
 import { LIKELY_TIMESTAMP_MS } from '../../../base/waiting/retry-decision.js';
 import type { StepPromise } from './compat-step-promise.js';
 import type { SagaSelectOptions } from './select.js';
@@ -69,4 +70,14 @@ function checkDuration(option: string, ms: number): number {
   if (Number.isFinite(ms) && ms < 0) return 0; // the deadline has passed
   if (checkNumber(option, ms, { min: 0, integer: false }) < LIKELY_TIMESTAMP_MS) return ms;
   throw new InvalidOptionError(option, ms, 'a duration; subtract the current time from a Unix time');
+}
+
+/** Warns if an earlier `select` is still open for one of the same events, as it is after it has lost a race. */
+export function warnOfRacedSelect(saga: string, wait: WaitCall, open: readonly WaitCall[], logging: LogOptions): void {
+  const earlier = open.filter(({ step }) => step.cause !== wait.step.cause).flatMap(({ events = [] }) => events);
+  const name = earlier.find((event) => wait.events?.includes(event));
+  if (name === undefined) return;
+  const problem = `the saga ${saga} selects ${name} while an earlier select for it is open, which will take that event`;
+  const remedy = "do not race a select: to cancel a step, use the step's option cancelOn";
+  warnerOf(logging)(problem, 'unsafe-setting', () => `${problem}; ${remedy}`);
 }

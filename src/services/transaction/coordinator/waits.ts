@@ -176,9 +176,10 @@ export class Waits {
     this.#cancelSteps();
   }
 
-  /** Counts the event that has cancelled a step as read. */
-  markCancellation(event: string, slot: number): void {
-    this.#cancellations.add(eventRecordName(event, slot));
+  /** Counts an event as read if it has cancelled this failed step. */
+  markCancellation({ slot }: ExecutedStep, error: unknown): void {
+    if (slot !== undefined)
+      this.#cancellations.add(eventRecordName((error as { details: { event: string } }).details.event, slot));
   }
 
   stopWatching(step: ExecutedStep): void {

@@ -146,7 +146,7 @@ export function renderTransaction(transaction, { route: { part }, button }) {
 /**
  * @param {TransactionDetails['timeline'][number]} entry
  * @param {number} startedAt
- * @param {string} part
+ * @param {ViewContext['route']['part']} part
  */
 function renderTimelineEntry({ type, name, child, status, attempts = 0, ageMs, error, value }, startedAt, part) {
   const notes = [

@@ -8,6 +8,9 @@ interface Instrument {
   readonly addCallback: unknown;
 }
 
+/** How many gauges that have vanished are still reported as 0. */
+const MAX_VANISHED = 1000;
+
 type MetricDescriptor = Omit<MetricFamily, 'samples'>;
 type BatchCallback = (result: { observe(instrument: Instrument, value: number, attributes: Attributes): void }) => void;
 
@@ -34,15 +37,23 @@ export function exportMetrics(metrics: Metrics, api: OpenTelemetryApi, options?:
     const create = type === 'gauge' ? 'createObservableGauge' : 'createObservableCounter';
     if (!instruments.has(name)) instruments.set(name, meter[create](name, { description, unit }));
   };
+  // The SDK repeats the last value of a series that is no longer observed, so a gauge that has vanished is set to 0.
+  const gauges = new Map<string, readonly [Instrument, Attributes]>();
   const read: BatchCallback = (result) => {
-    for (const { name, samples } of metrics.collect()) {
-      for (const sample of samples) {
-        for (const [seriesName, value, labels] of seriesOf(name, sample)) {
-          const instrument = instruments.get(seriesName);
-          if (instrument !== undefined) result.observe(instrument, value, labels);
-        }
+    const vanished = new Map(gauges);
+    for (const { name, type, samples } of metrics.collect()) {
+      for (const [seriesName, value, labels] of samples.flatMap((sample) => [...seriesOf(name, sample)])) {
+        const instrument = instruments.get(seriesName);
+        if (instrument === undefined) continue;
+        result.observe(instrument, value, labels);
+        if (type !== 'gauge') continue;
+        const key = JSON.stringify([seriesName, labels]);
+        if (!vanished.delete(key)) gauges.set(key, [instrument, labels]);
       }
     }
+    for (const [instrument, labels] of vanished.values()) result.observe(instrument, 0, labels);
+    // They are remembered, because each reader of the SDK collects separately.
+    for (const key of [...vanished.keys()].slice(0, -MAX_VANISHED)) gauges.delete(key);
   };
   metrics.follow((families) => {
     const before = [...instruments.values()];
