@@ -51,23 +51,26 @@ function openGroup() {
   return { clock, network, members, inversions, sendFor, crash };
 }
 
-it.each([0, 1, 2, 3])('causal broadcast under sustained traffic recovers from cuts and crashes (seed +%i)', async (n) => {
-  const random = seededRandom(FIRST_SEED + n);
-  const { clock, network, members, inversions, sendFor, crash } = openGroup();
-  await clock.run(1000);
-  for (let fault = 0; fault < 3; fault++) {
-    const [victim, other, third] = MEMBERS.toSorted(() => random() - 0.5) as [string, string, string];
-    const [kind, ms] = [random(), 1000 + random() * 7000];
-    if (kind < 0.3) await crash(victim, ms);
-    else {
-      for (const peer of kind < 0.6 ? [other] : [other, third]) network.disconnect(victim, peer);
-      await sendFor(ms);
-      network.heal();
+it.each([0, 1, 2, 3])(
+  'causal broadcast under sustained traffic recovers from cuts and crashes (seed +%i)',
+  async (n) => {
+    const random = seededRandom(FIRST_SEED + n);
+    const { clock, network, members, inversions, sendFor, crash } = openGroup();
+    await clock.run(1000);
+    for (let fault = 0; fault < 3; fault++) {
+      const [victim, other, third] = MEMBERS.toSorted(() => random() - 0.5) as [string, string, string];
+      const [kind, ms] = [random(), 1000 + random() * 7000];
+      if (kind < 0.3) await crash(victim, ms);
+      else {
+        for (const peer of kind < 0.6 ? [other] : [other, third]) network.disconnect(victim, peer);
+        await sendFor(ms);
+        for (const peer of [other, third]) network.connect(victim, peer);
+      }
+      await sendFor(12_000);
+      for (const { delays } of members.values()) delays.length = 0;
+      await sendFor(1000);
+      for (const { delays } of members.values()) expect([delays.length, Math.max(...delays)]).toEqual([100, 2]);
     }
-    await sendFor(12_000);
-    for (const { delays } of members.values()) delays.length = 0;
-    await sendFor(1000);
-    for (const { delays } of members.values()) expect([delays.length, Math.max(...delays)]).toEqual([100, 2]);
-  }
-  expect(inversions).toEqual([]);
-});
+    expect(inversions).toEqual([]);
+  },
+);

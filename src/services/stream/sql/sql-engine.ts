@@ -54,7 +54,7 @@ export class SqlStreamEngine implements Engine.StreamEngine {
   #closing: Promise<void> | undefined;
 
   /** @param ownsStore - whether the store has its tables under the same prefix, and is closed with the engine */
-  constructor(connections: Connections, prefix: string, store: CoordinationStore, ownsStore: boolean) {
+  constructor(connections: Connections, prefix: string, store: CoordinationStore, ownsStore: boolean, pollMs?: number) {
     const { dialect } = connections.database;
     const wakes = connections.listen !== undefined;
     this.name = dialect;
@@ -86,7 +86,7 @@ export class SqlStreamEngine implements Engine.StreamEngine {
     this.#connections = connections;
     this.#ownStore = ownsStore ? store : undefined;
     this.#lockedKeys = new LockedKeys(this.access);
-    this.#notifier = new WakeNotifier(connections, prefix);
+    this.#notifier = new WakeNotifier(connections, prefix, pollMs);
   }
 
   async open(

@@ -57,11 +57,17 @@ function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'da
   const ownsStore = store === undefined;
   if (ownsStore) {
     const engine = new SqlStoreEngine(connections, { prefix, clock: checkClock(options.clock) });
-    return new SqlStreamEngine(connections, prefix, createStore(engine, pickOptions(options, STORE_KEYS)), ownsStore);
+    return new SqlStreamEngine(
+      connections,
+      prefix,
+      createStore(engine, pickOptions(options, STORE_KEYS)),
+      ownsStore,
+      options.pollMs,
+    );
   }
   if (typeof (Object(store) as Partial<CoordinationStore>).openSession !== 'function')
     throw new InvalidOptionError('store', store, 'a CoordinationStore');
-  return new SqlStreamEngine(connections, prefix, store, ownsStore);
+  return new SqlStreamEngine(connections, prefix, store, ownsStore, options.pollMs);
 }
 
 /**
