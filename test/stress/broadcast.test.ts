@@ -23,10 +23,11 @@ function openGroup() {
   const [sent, inversions] = [{ count: 0 }, [] as string[]];
   function join(id: string) {
     const transport = network.transport(id);
-    const node = new CausalBroadcast<Value>({ transport, clock, members: MEMBERS, maxKept: MAX_KEPT, onError() {} });
+    const node = new CausalBroadcast({ transport, clock, members: MEMBERS, maxKept: MAX_KEPT, onError() {} });
     const member = { node, transport, last: {} as Record<string, number>, delays: [] as number[] };
     const causes: Record<string, number> = {};
-    node.on('value', ({ from, number, after, sentAt }) => {
+    node.on('value', (value) => {
+      const { from, number, after, sentAt } = value as Value;
       if (number <= Math.max(member.last[from] ?? 0, causes[from] ?? 0)) inversions.push(`${id} got ${from} ${number}`);
       for (const cause in after) causes[cause] = Math.max(causes[cause] ?? 0, after[cause]!);
       member.last[from] = number;

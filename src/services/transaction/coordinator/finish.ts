@@ -9,7 +9,7 @@ import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from 
 import { finishedMark } from '../records.js';
 import type { StepRecord } from '../store/store.js';
 import { checkResponse, isNonRetryable } from './errors.js';
-import { HungCallError, watchForHang } from './hung-calls.js';
+import { watchForHang } from './hung-calls.js';
 import type { SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';
@@ -89,7 +89,7 @@ export async function finishSteps(
         done.push({ name: finishedMark(operation, label), value: '' });
         break;
       } catch (error) {
-        const isFinal = isNonRetryable(error) || error instanceof HungCallError;
+        const isFinal = isNonRetryable(error);
         const isLast =
           isFinal || requestedDelayMs(error) > 0 || ledger.attempts > 0 || attempt === MAX_IMMEDIATE_ATTEMPTS;
         if (!isLast) {

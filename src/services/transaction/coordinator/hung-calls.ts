@@ -2,6 +2,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { asInterruption } from '../../../base/core/interruption.js';
 import { after, linkAbort, sleepInBackground, unlessAborted } from '../../../base/waiting/index.js';
+import { FinalError } from '../../../base/waiting/retry-decision.js';
 import { storableReason } from '../../../io/sql/table.js';
 import { RETRY } from '../records.js';
 import { readWokenIds } from '../store/fallbacks.js';
@@ -15,18 +16,15 @@ const HUNG_MS = 300_000;
 /** How often the store is asked for an operator's retry while a call hangs. */
 const CHECK_MS = 5000;
 
-/** The reason with which an operator's retry interrupts a call. */
-export class HungCallError extends QuorateError {
-  constructor() {
-    super('interrupted', 'it hung until an operator retried it', { outcome: 'unknown' });
-  }
-}
+/** The error of a call that an operator's retry has interrupted. It is final, so that the other steps continue. */
+const hungCallError = (): QuorateError =>
+  new FinalError('it hung until an operator retried it', { outcome: 'unknown' });
 
 /**
  * Runs a call, and marks the transaction as needing attention for as long as it hangs.
  *
  * @param what - describes the call, such as `undoing charge`
- * @throws HungCallError, without waiting for the call to stop
+ * @throws FinalError after an operator's retry, without waiting for the call to stop
  */
 export async function watchForHang(
   what: string,
@@ -46,14 +44,16 @@ export async function watchForHang(
     const retry = [{ id: ledger.id, wakeOn: [RETRY + ledger.token] }];
     for (; !signal.aborted; await sleepInBackground(clock, CHECK_MS, signal))
       if ((await readWokenIds(store, retry).catch(() => [])).length > 0 && !signal.aborted)
-        return retried.abort(asInterruption(new HungCallError()));
+        return retried.abort(
+          asInterruption(new QuorateError('interrupted', 'an operator has retried the transaction')),
+        );
   };
   // The run meets the error of a failed write again at its own next write.
   const cancel = after(clock, HUNG_MS, () => void reportAndWatch((ended = new AbortController())).catch(() => {}));
   try {
     await unlessAborted(call(stop.signal), retried.signal);
   } catch (error) {
-    throw retried.signal.aborted ? new HungCallError() : error;
+    throw retried.signal.aborted ? hungCallError() : error;
   } finally {
     cancel();
     unlink();
