@@ -16,6 +16,7 @@ import { neededRetirements, RETIREMENTS } from '../retired.js';
 import type { Delta, Entry, MergeStore } from '../store.js';
 import { DeltaCatchUp } from './catch-up.js';
 import { Comparisons } from './comparisons.js';
+import { ContextBases } from './context-bases.js';
 import type { MergeMessage, MergeStatement } from './messages.js';
 import { OutgoingDeltas } from './outgoing-deltas.js';
 import { decodePeerContext } from './peer-context.js';
@@ -55,6 +56,9 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   readonly #deltas: OutgoingDeltas;
   readonly #catchUp: DeltaCatchUp;
   readonly #comparisons: Comparisons;
+  readonly #bases: ContextBases;
+  /** The entries that the running merge has added or removed, if the host wants them. */
+  #mergedEntries: Entry[] | undefined;
   /**
    * Members that were removed from the list. Their messages are still accepted, since discovery drops a process before
    * its last requests finish.
@@ -76,7 +80,14 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     if (state.values !== undefined) this.#store.merge(decodeDelta(state.values));
     delete state.values;
     this.#removals = new Removals(this.#store);
-    this.#outgoing = new OutgoingTransfers(this.#store, this.#removals, state.run, options.maxMessageBytes);
+    this.#outgoing = new OutgoingTransfers(
+      this.#store,
+      this.#removals,
+      state.run,
+      options.maxMessageBytes,
+      options.maxTransportBytes,
+    );
+    this.#bases = new ContextBases(state.run);
     const node: MergeNode = {
       ...options,
       state,
@@ -97,8 +108,12 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
 
   /** Callbacks for the store's listener, which keep the indexes up to date. */
   readonly indexer = {
-    added: (entry: Entry): void => this.#comparisons.added(entry),
+    added: (entry: Entry): void => {
+      this.#mergedEntries?.push(entry);
+      this.#comparisons.added(entry);
+    },
     removed: (entry: Entry): void => {
+      this.#mergedEntries?.push(entry);
       this.#comparisons.removed(entry);
       this.#removals.add(entry.actor, entry.count);
     },
@@ -125,6 +140,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
       this.#formerPeers.delete(this.#formerPeers.values().next().value!);
     const { members } = this.#comparisons;
     state.peers = command.peers;
+    this.#bases.keepOnly(command.peers);
     if (this.#comparisons.members !== members) {
       Object.assign(state, { retirements: {}, questions: {} });
       this.#catchUp.clearBuffered();
@@ -159,14 +175,30 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     this.#publish();
   }
 
-  protected override onMessage(from: NodeId, message: MergeMessage, now: number): void {
+  protected override onMessage(from: NodeId, received: MergeMessage, now: number): void {
     try {
+      const message = this.#restoreContext(from, received);
+      if (message === undefined) return;
       if (!this.#state.peers.includes(from) && !this.#formerPeers.has(from)) this.#answerUnlisted(from, message);
       else if (this.#isCurrent(from, message)) this.#handle(from, message, now);
     } catch (error) {
       if (!isQuorateError(error, 'malformed')) throw error;
       this.outputAtOnce({ type: 'malformed' });
     }
+  }
+
+  /** Exchanges bases with a peer. Returns the message with its whole context, or `undefined` if its base is unknown. */
+  #restoreContext(from: NodeId, received: MergeMessage): MergeMessage | undefined {
+    const isAccepted = this.#state.peers.includes(from) && this.#bases.acceptOffer(from, received);
+    const message = this.#bases.restore(from, received);
+    if (this.#bases.noteConfirmation(from, received)) this.#comparisons.begin(from);
+    // Any message tells the peer which of its bases is here.
+    else if (isAccepted || message === undefined) this.#sendSignOfLife(from);
+    return message;
+  }
+
+  #sendSignOfLife(to: NodeId): void {
+    this.#sendStatement(to, { type: 'ask', events: encodeContext(emptyContext()) });
   }
 
   /**
@@ -178,8 +210,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     if (message.type === 'fetch') return this.#sendPart(from, message);
     if (message.type !== 'compare') return;
     if (message.wantsReply) return this.#comparisons.begin(from);
-    // An empty request is a sign of life, so that the sender does not assume that it is alone.
-    this.#sendStatement(from, { type: 'ask', events: encodeContext(emptyContext()) });
+    this.#sendSignOfLife(from); // so that the sender does not assume that it is alone
   }
 
   #sendPart(to: NodeId, { context, next }: MergeMessage & { readonly type: 'fetch' }): void {
@@ -259,6 +290,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   /** Merges deltas as one change. Returns whether anything was new. */
   #merge(deltas: readonly Delta[]): boolean {
     const events = emptyContext();
+    const entries = (this.#mergedEntries = this.#options.listsChanges === true ? [] : undefined);
     let isChanged = false;
     for (const delta of deltas) {
       const newEvents = this.#store.lackingOf(delta.context);
@@ -269,9 +301,10 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
       for (const range of eventRangesOf(this.#store.removedOf(newEvents))) this.#removals.add(...range);
       mergeContext(events, delta.context);
     }
+    this.#mergedEntries = undefined;
     if (!isChanged) return false;
     for (const record of encodeRecords(deltas, this.#state.isFresh)) this.write(record);
-    this.output({ type: 'changed' });
+    this.output({ type: 'changed', ...(entries && { entries }) });
     this.#endChange(events);
     return true;
   }
@@ -285,7 +318,9 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   }
 
   #sendStatement(to: NodeId, statement: MergeStatement): void {
-    this.send(to, { ...statement, retirements: this.#retirements, ...(this.#state.isFresh && { isFresh: true }) });
+    const { isFresh, peers } = this.#state;
+    const message = { ...statement, retirements: this.#retirements, ...(isFresh && { isFresh }) };
+    this.send(to, peers.includes(to) ? this.#bases.shorten(to, message) : message);
   }
 
   get #retirements(): number {

@@ -15,7 +15,23 @@ export type MergeMessage = MergeStatement & {
   /** Set if none of the sender's values has passed through a version that performs retirements. */
   readonly isFresh?: true;
   readonly phase?: MergePhase;
+  /** The id under which the receiver should keep the context of a `compare` message. See `context-bases.ts`. */
+  readonly offersBase?: string;
+  /** The id of the receiver's base that the sender holds. */
+  readonly holdsBase?: string;
+  /** Replaces the message's `context` or `after`, which is then `null` on the wire. */
+  readonly relative?: { readonly base: string; readonly difference: Uint8Array };
 };
+
+/** The field in which a message may carry a large context. */
+export function contextFieldOf(type: unknown): 'context' | 'after' | undefined {
+  if (type === 'compare' || type === 'fetch') return 'context';
+  return type === 'part' || type === 'delta' ? 'after' : undefined;
+}
+
+const MAX_BASE_ID_LENGTH = 200;
+
+const isBaseId = (value: unknown): value is string => typeof value === 'string' && value.length <= MAX_BASE_ID_LENGTH;
 
 /**
  * The sender's lifecycle phase: `starting` until it has the group's values, and `closing` while it shuts down. Absent
@@ -85,14 +101,19 @@ export interface TransferPart extends PartId {
 /** Parses an untrusted value; `undefined` if it is not a valid message. Binary fields are not decoded yet. */
 export function parseMergeMessage(value: unknown): MergeMessage | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
-  const { retirements, isFresh, phase } = value as Record<string, unknown>;
-  const statement = parseStatement(value as Record<string, unknown>);
+  const { type, retirements, isFresh, phase, offersBase, holdsBase, relative } = value as Record<string, unknown>;
+  const [field, { base, difference }] = [contextFieldOf(type), (relative ?? {}) as Record<string, unknown>];
+  const isRelative = field !== undefined && isBaseId(base) && isBytes(difference);
+  const statement = parseStatement((isRelative ? { ...value, [field]: difference } : value) as Record<string, unknown>);
   if (statement === undefined) return undefined;
   return {
     ...statement,
     ...(isCount(retirements) && { retirements }),
     ...(isFresh === true && { isFresh }),
     ...((phase === 'starting' || phase === 'closing') && { phase }),
+    ...(isBaseId(offersBase) && { offersBase }),
+    ...(isBaseId(holdsBase) && { holdsBase }),
+    ...(isRelative && { relative: { base, difference } }),
   };
 }
 

@@ -67,11 +67,15 @@ export interface ResolvedMergeOptions<Shape extends MergeShape> extends ReportOp
   readonly random: () => number;
   readonly compareEveryMs: number;
   readonly maxMessageBytes: number;
+  readonly maxTransportBytes: number;
   readonly maxIncomingBytes: number;
 }
 
 /** The size limit of a message: small enough not to delay other messages on the same connection for long. */
 const MAX_MESSAGE_BYTES = 1024 * 1024;
+
+/** The size limit of a message that cannot be split, on a transport without a limit. */
+const MAX_TRANSPORT_BYTES = 32 * 1024 * 1024;
 
 const OPTION_KEYS = 'transport shape members journal group clock random compareEveryMs maxIncomingBytes onError log';
 
@@ -96,6 +100,7 @@ export function resolveMergeOptions<Shape extends MergeShape>(
     random: checkFunction('random', options.random ?? systemRandom),
     compareEveryMs: checkNumber('compareEveryMs', options.compareEveryMs ?? 2000, { min: 1, integer: false }),
     maxMessageBytes: Math.min(maxPayloadBytes(channel), MAX_MESSAGE_BYTES),
+    maxTransportBytes: Math.min(maxPayloadBytes(channel), MAX_TRANSPORT_BYTES),
     maxIncomingBytes: checkNumber('maxIncomingBytes', options.maxIncomingBytes ?? 1024 ** 3, { min: 1 }),
     log: resolveLogOption(options),
     onError: resolveOnError(options),

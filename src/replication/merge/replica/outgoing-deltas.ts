@@ -57,9 +57,10 @@ export class OutgoingDeltas {
    */
   createMessage(events: CausalContext, dependencies: CausalContext): MergeStatement {
     const after = encodeContext(dependencies);
-    const { delta, rest } = this.#node.store.pieceOf(events, this.#node.maxMessageBytes - after.length);
+    const { store, maxMessageBytes, maxTransportBytes = maxMessageBytes } = this.#node;
+    const { delta, rest } = store.pieceOf(events, Math.min(maxMessageBytes, maxTransportBytes - after.length));
     if (isEmpty(rest)) return { type: 'delta', delta: encodeDelta(delta), rest: null, after };
-    const wholeContext = encodeContext(this.#node.store.context);
+    const wholeContext = store.encodedContext;
     return { type: 'delta', delta: encodeDelta(delta), rest: encodeContext(rest), after: wholeContext };
   }
 

@@ -5,7 +5,7 @@
 import type { CausalContext } from '../../../base/clock/context.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { RandomState } from '../../../base/core/random.js';
-import type { MergeStore } from '../store.js';
+import type { Entry, MergeStore } from '../store.js';
 import type { MergeStatement, MergePhase, Question } from './messages.js';
 
 /** A command from the local host to a `MergeMachine`. */
@@ -30,8 +30,8 @@ export type MergeCommand =
 
 /** An output of a `MergeMachine` to its host. */
 export type MergeOutput =
-  /** A peer changed values. */
-  | { readonly type: 'changed' }
+  /** A peer changed values. With the option `listsChanges`, `entries` has those that were added or removed. */
+  | { readonly type: 'changed'; readonly entries?: readonly Entry[] }
   /** Answers `flush`. */
   | { readonly type: 'flushed' }
   /** A peer sent bytes that could not be decoded. */
@@ -100,6 +100,10 @@ export interface MergeMachineOptions {
   readonly sweep?: () => void;
   /** How large a message may be, in bytes. */
   readonly maxMessageBytes: number;
+  /** How large a message may be if it has a large context or entry. @defaultValue `maxMessageBytes` */
+  readonly maxTransportBytes?: number;
+  /** Whether the output `changed` lists its entries. @defaultValue `false` */
+  readonly listsChanges?: boolean;
   /** The maximum bytes of unfinished transfers, for all peers together. */
   readonly maxIncomingBytes: number;
 }

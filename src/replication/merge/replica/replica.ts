@@ -21,6 +21,7 @@ import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
 import type { MergeStore } from '../store.js';
 import { ChangeListeners } from './change-listeners.js';
+import { changeOf, type MergeChange } from './changed-keys.js';
 import { CounterTombstones } from './counter-marks.js';
 import { CounterTakeover } from './counter-takeover.js';
 import { ForgottenRuns } from './forgotten-runs.js';
@@ -49,8 +50,8 @@ import { isFreshRecord, encodeRecords, replayInto } from './records.js';
 
 /** The events of a {@link MergeReplica}, with the arguments of their listeners. */
 export interface MergeReplicaEvents {
-  /** Another replica changed values. */
-  change: [];
+  /** Another replica changed values. The argument names them. */
+  change: [change: MergeChange];
   /**
    * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without the values in
    * that transfer; or a change is too large for the transport.
@@ -156,7 +157,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         this.#takeover.advance();
         this.#takeover.askPeers();
       });
-    const machine = new MergeMachine({ ...options, store, sweep }, this.#state);
+    const machine = new MergeMachine({ ...options, store, sweep, listsChanges: true }, this.#state);
     // Deferred, so that listeners do not run inside a write.
     replica.clockWentBack = (ms) => inMicrotask(() => this.#report(clockWentBackError(transport.id, ms)));
     this.#checkClock = replica.checkClock;
@@ -416,7 +417,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'changed':
         this.#checkClock?.(); // a remote write may have lost to a local write with a wrong timestamp
         this.#listeners.notify();
-        callListeners(() => this.emit('change'));
+        callListeners(() => this.emit('change', changeOf(this.#options.shape, output.entries!)));
     }
   }
 
@@ -467,6 +468,7 @@ export async function openMergeReplica<Shape extends MergeShape>(
     random,
     maxValueBytes: Math.floor(maxMessageBytes / 2),
   });
+  state.replica.maxTransportBytes = resolved.maxTransportBytes;
   state.store.warnOnce = createWarnOnce(resolved);
   let isFresh: boolean | undefined;
   if (journal !== null) {

@@ -40,10 +40,18 @@ export class OutgoingTransfers {
   readonly #removals: Removals;
   readonly #incarnation: NodeId;
   readonly #maxBytes: number;
+  readonly #maxTransportBytes: number;
   readonly #byPeer = new Map<NodeId, OutgoingTransfer>();
   #startedCount = 0;
 
-  constructor(store: MergeStore, removals: Removals, incarnation: NodeId, maxBytes: number) {
+  constructor(
+    store: MergeStore,
+    removals: Removals,
+    incarnation: NodeId,
+    maxBytes: number,
+    maxTransportBytes = maxBytes,
+  ) {
+    this.#maxTransportBytes = maxTransportBytes;
     this.#store = store;
     this.#removals = removals;
     this.#incarnation = incarnation;
@@ -64,7 +72,7 @@ export class OutgoingTransfers {
     const { after } = transfer;
     const { delta, rest } = transfer.snapshot.pieceOf(
       transfer.resumePoints.get(partNumber)!,
-      this.#maxBytes - after.length,
+      Math.min(this.#maxBytes, this.#maxTransportBytes - after.length),
     );
     const isLast = isEmpty(rest);
     if (!isLast) transfer.resumePoints.set(partNumber + 1, rest);

@@ -3,6 +3,7 @@
  * time, to keep the list short.
  */
 import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
+import { QuorateError } from '../../../base/core/errors.js';
 import { checkFunction } from '../../../base/core/options.js';
 import { checkSync } from '../../../base/core/callback-results.js';
 import type { Entry } from '../store.js';
@@ -16,6 +17,9 @@ export type MergeUpdates = (updates: Uint8Array[]) => Uint8Array;
 
 /** Once there are this many small updates, the next update is merged with them. */
 const MAX_UPDATES = 16;
+
+/** The part of a message that a large update leaves to its path, and to the growth of the context. */
+const RESERVE_BYTES = 64 * 1024;
 
 /** A document of another library, such as Yjs or Automerge, stored as its updates. */
 export class MergedDocument {
@@ -54,12 +58,28 @@ export class MergedDocument {
     return updates.length > 1 ? this.#merge(updates) : updates[0];
   }
 
-  /** Adds an update that the document's library produced for a change. */
+  /**
+   * Adds an update that the document's library produced for a change. In a `MergeReplica`, it may be nearly as large as a
+   * message of the transport.
+   *
+   * @throws QuorateError with code `too-large`
+   */
   update(update: Uint8Array): void {
     checkBytes('update', update);
+    if (update.length > this.#location.replica.maxValueBytes) return this.#writeLarge(update);
     const merged = this.#mergedWith(update);
     if (merged === null) this.#location.writeBytes(copyBytes(update), []);
     else this.#location.writeBytes(merged.update, merged.replaced);
+  }
+
+  #writeLarge(update: Uint8Array): void {
+    const { replica, path } = this.#location;
+    const { store, actor, maxValueBytes, maxTransportBytes = 0 } = replica;
+    const maxBytes = Math.max(maxValueBytes, maxTransportBytes - store.encodedContext.length - RESERVE_BYTES);
+    if (update.length <= maxBytes) return void store.write(actor, path, copyBytes(update), []);
+    const remedy = maxTransportBytes === 0 ? 'raise maxValueBytes' : "raise the transport's maxMessageBytes";
+    const problem = `the update takes ${update.length} bytes, and at most ${maxBytes} fit`;
+    throw new QuorateError('too-large', `${problem}; keep large files outside the document, or ${remedy}`);
   }
 
   /** Merges an update with earlier small updates. Returns `null` if there are too few of them, or they do not fit. */

@@ -54,6 +54,7 @@ export function map<View, K extends Key = string>(valueType: MergeType<View>): M
   const view = (location: Site): MergedMap<K, View> => new MergedMap(location, valueType);
   return {
     view,
+    keyDepth: (valueType?.keyDepth ?? 0) + 1,
     ...(valueType?.counterDepth !== undefined && { counterDepth: valueType.counterDepth + 1 }),
     clear: (location) => {
       const mapView = view(location);

@@ -52,9 +52,7 @@ export class MergedSet<Element extends Key> implements Iterable<Element> {
 
 const EMPTY_VALUE = new Uint8Array(0);
 
-const setType = /* @__PURE__ */ plainType((location) => new MergedSet<Key>(location));
-
 /** A {@link MergedSet} of strings or numbers. For larger elements use a `map` of registers. */
 export function set<Element extends Key = string>(): MergeType<MergedSet<Element>> {
-  return setType as unknown as MergeType<MergedSet<Element>>;
+  return { ...plainType((location) => new MergedSet<Element>(location)), keyDepth: 1 };
 }

@@ -36,6 +36,8 @@ export interface Replica {
    * one of them has arrived here. @internal
    */
   stableSequence?: number;
+  /** How large a message of the replica may be, which limits a document's update. @internal */
+  maxTransportBytes?: number;
   /** Called when the wall clock is far behind the last write to a register, with the difference in milliseconds. */
   clockWentBack?: (ms: number) => void;
   /** Compares the wall clock with the last write to a register. */
@@ -57,6 +59,8 @@ export interface MergeType<View> {
   readonly isThere: (location: Site) => boolean;
   /** How many keys lead from a value of this type to its counters, if it has any. @internal */
   readonly counterDepth?: number;
+  /** How many map keys and set elements lead from a value of this type to its parts. @internal */
+  readonly keyDepth?: number;
 }
 
 const codec = /* @__PURE__ */ messagePackCodec();
