@@ -1,6 +1,7 @@
 /** Portable access to the platform's clock, timers, random numbers and hash functions. */
 import type { Cancel, Clock } from './clock.js';
 import { InvalidOptionError } from './errors.js';
+import { heapFlagsOf, oldSpaceBytes, usedOldBytes } from './heap-size.js';
 import { inMicrotask } from './microtask.js';
 import { parseWaitMs } from './reason.js';
 import { encoder } from './utf8.js';
@@ -178,11 +179,7 @@ export function measureHeap(): { readonly limit: number; readonly used: number }
   const { process } = globalThis as { readonly process?: NodeJS.Process };
   const v8 = process?.getBuiltinModule?.('node:v8');
   if (process === undefined || v8 === undefined || 'bun' in process.versions) return undefined;
-  const total = v8.getHeapStatistics().heap_size_limit;
-  const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
-  const oldMb = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
-  // The total includes the young generation, which has up to 192 MiB.
-  const limit = oldMb === undefined ? total - Math.min(192 << 20, total / 4) : Math.min(total, Number(oldMb) * 2 ** 20);
-  const spaces = v8.getHeapSpaceStatistics().filter(({ space_name }) => space_name !== 'new_space');
-  return limit > 0 ? { limit, used: spaces.reduce((sum, space) => sum + space.space_used_size, 0) } : undefined;
+  const limitBytes = v8.getHeapStatistics().heap_size_limit;
+  const limit = oldSpaceBytes({ limitBytes, flags: heapFlagsOf(process), workerMb: undefined });
+  return limit > 0 ? { limit, used: usedOldBytes(v8.getHeapSpaceStatistics()) } : undefined;
 }

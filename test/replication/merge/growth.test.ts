@@ -47,6 +47,7 @@ const beforeSend = (inner: Transport, edit: (message: object) => object): Transp
   setAddress() {},
   status: () => inner.status(),
   close: () => inner.close(),
+  [Symbol.asyncDispose]: () => inner.close(),
 });
 
 async function openPair(runs = 0, networkOptions = {}) {

@@ -12,7 +12,9 @@ import { protocols } from './protocols.js';
 /** Makes the heap appear to have an old generation of 24 MiB. */
 function shrinkHeap(usedMiB = 0): void {
   vi.spyOn(v8, 'getHeapStatistics').mockReturnValue({ heap_size_limit: 32 << 20 } as never);
-  vi.spyOn(v8, 'getHeapSpaceStatistics').mockReturnValue([{ space_used_size: usedMiB << 20 }] as never);
+  vi.spyOn(v8, 'getHeapSpaceStatistics').mockReturnValue([
+    { space_name: 'old_space', space_used_size: usedMiB << 20 },
+  ] as never);
 }
 
 afterEach(() => void vi.restoreAllMocks());
