@@ -141,3 +141,14 @@ it("`withRetired` marks only as many covered shards as fit in the token's byte a
   expect(withRetired('1:s=0.1', [], 14, covered)).toBe('1:s=0.1;x=00.1');
   expect(withRetired(long, [], Infinity, covered)).toBe(`${long};x=00.1`);
 });
+
+describe('a token that was percent-encoded for a cookie', () => {
+  it('keeps all its shards', () => {
+    const text = '1:orders=2.50;users=1.900';
+    expect(formatToken(parseToken(encodeURIComponent(text)))).toBe(text);
+  });
+
+  it('is malformed if its encoding is broken', () => {
+    expect(() => parseToken('1%3Aorders%3')).toThrow(expect.objectContaining({ code: 'malformed' }));
+  });
+});

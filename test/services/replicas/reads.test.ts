@@ -277,3 +277,12 @@ it('two primaries on one timeline are each reported once, and the replica is not
   await polled();
   expect(errors).toMatchObject([{ code: 'no-primary' }, { code: 'no-primary' }]);
 });
+
+it("a connection error of the program's own HTTP call does not mark the database server as lost", async () => {
+  const { router, time, errors } = await openRouterFixture();
+  const reset = Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
+  const { servers } = router.status();
+  await expect(time.settled(router.read(() => Promise.reject(reset)))).rejects.toBe(reset);
+  expect(router.status()).toMatchObject({ primary: 'a', servers });
+  expect(errors).toEqual([]);
+});
