@@ -59,6 +59,7 @@ export async function completeInTransaction(
 ): Promise<void> {
   const { engine } = link;
   checkQuery(link, query, 'complete', engine.completeIn !== undefined);
+  await Promise.resolve(); // a worker records a run just after it has called the handler
   const run = link.findRun(queue, id, token);
   if (run === undefined) throw leaseLost(id, `no worker of the queue ${queue} on this Jobs is running this attempt`);
   run.throwIfAborted();

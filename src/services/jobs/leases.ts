@@ -226,13 +226,14 @@ export class Leases {
     const runs = [...new Set(sent.map(({ run }) => run))];
     if (runs.length === 0) return pendingClaim?.resolve(null);
     const settlements = runs.map((run) => run.takeSettlement(ttlMs));
-    const completions = runs.map((run) => run.completion);
     const { answers, claimed, sentAt, lossReason } = await this.#settle(settlements, pendingClaim);
+    // A completion that has overtaken a write is the reason for its refusal.
+    const refused = runs.filter((run, index) => answers[index] === false && run.completion !== undefined);
+    if (refused.length > 0) await this.#checkCompletions(refused.map((run) => ({ run, heldLease: false })));
     for (const [index, run] of runs.entries()) {
       const answer = answers[index] ?? false;
       run.wasExchanged = claimed !== null;
-      // A completion has overtaken this renewal. The next write finds out whether that is why it was refused.
-      if (answer === false && run.completion !== completions[index]) continue;
+      if (run.completion === 'committed') continue;
       if (typeof answer === 'string') run.cancel(answer);
       if (answer === false) this.#lose(run, lossReason);
       else if (settlements[index]!.type === 'renew') this.#extend(run, sentAt + ttlMs);

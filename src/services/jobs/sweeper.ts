@@ -12,6 +12,9 @@ const BUSY_INTERVAL_MS = 1000;
 /** The sweep interval of an idle queue. */
 const IDLE_INTERVAL_MS = 60_000;
 
+/** A `maxCount` below this is applied at every sweep. */
+const LARGE_COUNT = 10_000;
+
 const NO_LIMITS = { maxAgeMs: MAX_MS, maxCount: MAX_COUNT };
 
 /**
@@ -64,6 +67,7 @@ class CountCheck {
   /** Returns the limits for a sweep that starts now. */
   limitsAt(now: number, limits: Required<Retention>): Required<Retention> {
     const { maxCount } = limits;
+    if (maxCount < LARGE_COUNT) return limits;
     const intervalMs = IDLE_INTERVAL_MS * (this.finishedJobs > 0 ? 1 : maxCount / 1000);
     const isDue = this.finishedJobs >= Math.floor(maxCount / 100) || now - this.#checkedAt >= intervalMs;
     if (!isDue) return { ...limits, maxCount: MAX_COUNT };

@@ -23,6 +23,17 @@ it('applies a large `maxCount` after a hundredth of it has finished, or after a 
   expect(checks).toBe(3);
 });
 
+it('applies a `maxCount` below the default at every sweep', async () => {
+  const world = new World();
+  const queue = world.open().queue('mails', { keep: { done: { maxAgeMs: DAY, maxCount: 200 } } });
+  queue.work(() => {}, { concurrency: 100 });
+  for (const count of [200, 1]) {
+    await world.end(queue.addMany(range(count).map((input) => ({ input }))));
+    await world.run(3000);
+  }
+  expect(await world.end(queue.counts())).toMatchObject({ done: 200 });
+});
+
 it.each<[Retention, string | undefined]>([
   [{ maxAgeMs: 7 * DAY }, 'keep.done.maxCount of 10000'],
   [{ maxCount: 50 }, 'keep.done.maxAgeMs of 86400000'],

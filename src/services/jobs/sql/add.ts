@@ -109,10 +109,15 @@ function flatten(job: NewJob, parent: Parent | null, root: string): Addition[] {
   ];
 }
 
-/** Returns paths that are known to be taken. An old snapshot may still show a job that was removed. */
+/**
+ * Returns paths that are known to be taken. An old snapshot may still show a job that another transaction has removed,
+ * and other connections see one that this transaction has removed. So both must show the same job.
+ */
 async function findTaken(session: JobSession, paths: readonly string[]): Promise<ReadonlyMap<string, unknown>> {
   const found = await session.find(paths);
-  return session.findCommitted === undefined || found.size === 0 ? found : session.findCommitted([...found.keys()]);
+  if (session.findCommitted === undefined || found.size === 0) return found;
+  const committed = await session.findCommitted([...found.keys()]);
+  return new Map([...found].filter(([path, { seq }]) => committed.get(path)?.seq === seq));
 }
 
 /** Reads the server's time, and the number of unfinished jobs in each queue. */

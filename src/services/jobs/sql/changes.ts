@@ -46,6 +46,12 @@ const ONE_ATTEMPT_LESS = raw('attempts - 1');
 async function lockJobs(session: JobSession, queue: string, ids: readonly string[]): Promise<(JobEntry | undefined)[]> {
   const paths = ids.map((id) => qualify(queue, id));
   const found = await session.find(paths, 'wait');
+  // PostgreSQL misses a job that the transaction it waited for has removed and added again.
+  while (session.inUserTransaction && session.dialect === 'postgres') {
+    const missed = await session.find(paths.filter((path) => !found.has(path)));
+    if (missed.size === 0) break;
+    for (const [path, entry] of await session.find([...missed.keys()], 'wait')) found.set(path, entry);
+  }
   return paths.map((path) => found.get(path));
 }
 

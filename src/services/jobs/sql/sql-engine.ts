@@ -61,6 +61,8 @@ export class SqlEngine implements InternalEngine {
   /** The number of unfinished jobs in each queue at its last compaction. */
   readonly #sizes = new BoundedCache<number>();
   readonly #estimates: SizeEstimates;
+  /** Whether a transaction that other code began on SQLite's handle has ended jobs, and may still be open. */
+  #mayReadUncommitted = false;
   #closing: Promise<void> | undefined;
 
   constructor(connections: Connections, prefix: string, pollMs?: number) {
@@ -210,6 +212,7 @@ export class SqlEngine implements InternalEngine {
     work: Work<ChangeResult<Answer>>,
   ): Promise<readonly Answer[]> {
     return this.#inUserTransaction(query, signal, async (session) => {
+      this.#mayReadUncommitted ||= session.dialect === 'sqlite' && statementsOf(query) === undefined;
       const { answers, parentQueues } = await work(session);
       const all = [...messages, ...Array.from(parentQueues, (queue) => `ready ${queue}`)];
       if (statementsOf(query) !== undefined) afterCommit(query, () => this.#notifier.announce(...all));
@@ -338,7 +341,13 @@ export class SqlEngine implements InternalEngine {
 
   async states(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'states'> {
     const paths = ids.map((id) => qualify(queue, id));
-    const found = await this.access.read(signal, (session) => session.find(paths));
+    let found = await this.access.read(signal, (session) => session.find(paths));
+    // Unlike a read, a transaction cannot begin inside another one.
+    if (this.#mayReadUncommitted)
+      found = await this.access.transaction(signal, (session) => {
+        this.#mayReadUncommitted = false;
+        return session.find(paths);
+      });
     return paths.map((path) => (found.has(path) ? stateOf(found.get(path)!.stage) : null));
   }
 

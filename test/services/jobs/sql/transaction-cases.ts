@@ -1,7 +1,7 @@
 /** Calls in the user's transaction follow the same rules as those outside. */
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
-import type { Job, QueueOptions } from '../../../../src/entries/jobs.js';
+import type { Job, Queue, QueueOptions } from '../../../../src/entries/jobs.js';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import type { Query } from '../../../../src/entries/sql.js';
 import type { InternalEngine } from '../../../../src/services/jobs/engine-parts.js';
@@ -11,6 +11,11 @@ import type { DatabaseFixture } from '../../transaction/databases.js';
 import { compareWithModel } from '../model-comparison.js';
 
 let names = 0;
+
+async function move(queue: Queue<string, string>, input: string, query: Query): Promise<void> {
+  await queue.remove('a', { query });
+  await queue.add(input, { id: 'a', query });
+}
 
 export function transactionCases(here: DatabaseFixture): void {
   const isServer = here.dialect !== 'sqlite';
@@ -66,6 +71,27 @@ export function transactionCases(here: DatabaseFixture): void {
     await worker.close();
     expect(worker.status()).toMatchObject({ done: 1, retried: 2, lost: 0 });
     expect(await written()).toEqual([3]);
+  });
+
+  it('counts a job as done if its repeated transaction overtakes a renewal', async () => {
+    const { jobs, queue, errors, transact, complete } = await setUp();
+    const engine: InternalEngine = jobs.engine;
+    const completionStates = engine.completionStates!.bind(engine);
+    const worker = queue.work(async (job) => {
+      await transact((query) => complete(job, query).then(() => Promise.reject(new Error('no')))).catch(() => {});
+      const committed = deferred();
+      vi.spyOn(engine, 'completionStates').mockImplementationOnce(async (...call) => {
+        const states = await completionStates(...call);
+        await transact((query) => complete(job, query)).then(committed.resolve);
+        return states;
+      });
+      job.progress('sends a renewal');
+      await committed.promise;
+      return '';
+    });
+    await queue.result((await queue.add('')).id);
+    await worker.close();
+    expect([worker.status(), errors]).toMatchObject([{ done: 1, lost: 0 }, []]);
   });
 
   it.each([
@@ -181,6 +207,30 @@ export function transactionCases(here: DatabaseFixture): void {
     await queue.add('old', { id: 'a' });
     await transact((query) => queue.remove('a').then(() => queue.add('new', { id: 'a', query })));
     expect((await queue.get('a'))?.input).toBe('new');
+  });
+
+  it.runIf(isServer)('moves a job that another transaction has moved since the first read', async () => {
+    const { queue, transact } = await setUp();
+    await queue.add('first', { id: 'a' });
+    await transact(async (query) => {
+      await transact((other) => move(queue, 'second', other));
+      await move(queue, 'third', query);
+    });
+    expect((await queue.get('a'))?.input).toBe('third');
+  });
+
+  it.runIf(here.dialect === 'postgres')('moves a job after waiting for a transaction that moves it too', async () => {
+    const { queue, transact } = await setUp();
+    await queue.add('first', { id: 'a' });
+    const { later } = await transact(async (query) => {
+      await move(queue, 'second', query);
+      const later = transact((other) => move(queue, 'third', other));
+      const waiting = 'SELECT FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))';
+      await until(async () => (await query(waiting)).length > 0);
+      return { later };
+    });
+    await later;
+    expect((await queue.get('a'))?.input).toBe('third');
   });
 
   it('sums a bounded number of size rows per add in a long loop', async () => {

@@ -1,7 +1,12 @@
-import { expect, it, vi } from 'vitest';
+import Sqlite from 'libsql';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Jobs } from '../../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
+import { sqliteDatabase } from '../../../../src/entries/sql.js';
+import { sqliteQuery } from '../../../../src/io/sql/sqlite-query.js';
 import { systemClock } from '../../../../src/entries/core.js';
+import { until } from '../../../support/until.js';
 import { onSqlite } from '../../transaction/databases.js';
 import { ModelEngine } from '../model-engine.js';
 import { transactionCases } from './transaction-cases.js';
@@ -20,4 +25,25 @@ it('refuses `query` on an engine without SQL, and on a custom engine that can on
     expect((await queue.get('a'))?.state).toBe('waiting');
     await jobs.close();
   }
+});
+
+it.each([
+  ['ROLLBACK', 'returned'],
+  ['COMMIT', 'completed'],
+])("gives `result` no completion from an ORM's open transaction on SQLite, which ends in %s", async (end, result) => {
+  const handle = new Sqlite(':memory:');
+  const jobs = sqlJobs({ database: sqliteDatabase(handle), pollMs: 20, onError: () => {} });
+  onTestFinished(() => jobs.close());
+  const queue = jobs.queue<string, string>('mails');
+  const states = vi.spyOn(jobs.engine, 'states');
+  let hasResult = false;
+  queue.work(async (job) => {
+    handle.exec('BEGIN');
+    await queue.complete(job, { query: sqliteQuery(handle), result: 'completed' });
+    const polls = states.mock.calls.length;
+    await until(async () => hasResult || states.mock.calls.length > polls + 1);
+    handle.exec(end);
+    return 'returned';
+  });
+  expect(await queue.result((await queue.add('')).id).finally(() => (hasResult = true))).toBe(result);
 });
