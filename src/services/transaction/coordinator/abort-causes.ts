@@ -40,7 +40,7 @@ export function unexpectedAbortError(
   cause: unknown,
   steps: readonly ExecutedStep[],
 ): Error | undefined {
-  if (!isUnexpectedAbort(definition, cause, steps)) return undefined;
+  if (!failuresOf(cause).some((one) => isUnexpectedAbort(definition, one, steps))) return undefined;
   const error = new TransactionAbortedError(id, cause, storedError(cause).step, 'unknown');
   if (isBugInSaga(definition, cause)) error.message += '; throw a FinalError to abort on purpose, and set pauseOnBug';
   return error;
@@ -58,7 +58,7 @@ function isCausedByCodeChange(definition: AnySaga, { history }: SagaLedger, erro
 
 /** Whether the saga's own code threw an error that is neither a step's, nor a `FinalError`, nor of a listed class. */
 function isBugInSaga(definition: AnySaga, error: unknown): boolean {
-  return storedError(error).step === undefined && !isIntended(definition, error);
+  return failuresOf(error).some((one) => storedError(one).step === undefined && !isIntended(definition, one));
 }
 
 /** Whether an abort should be reported: the saga has a bug, or a step has used up its attempts without a refusal. */
@@ -66,6 +66,11 @@ function isUnexpectedAbort(definition: AnySaga, error: unknown, steps: readonly 
   const { step: label } = storedError(error);
   const isSuspect = label === undefined || steps.some((step) => step.label === label && step.isUnexpectedFailure);
   return isSuspect && !isIntended(definition, error);
+}
+
+/** The errors that `Promise.any` has combined, or else the error itself. */
+function failuresOf(error: unknown): readonly unknown[] {
+  return error instanceof AggregateError && error.errors.length > 0 ? error.errors : [error];
 }
 
 function isIntended(definition: AnySaga, error: unknown): boolean {

@@ -127,7 +127,7 @@ export class Children {
     return new QuorateError('unknown-transaction', message, { outcome: 'unknown' });
   }
 
-  /** Creates the child. Resolves with its ending if it has ended already, or with an error if its id is taken. */
+  /** Creates the child. Resolves with its ending if it has ended already, or with an error if it cannot exist. */
   async #start(
     step: ExecutedStep,
     state: 'open' | 'aborting' = 'open',
@@ -136,8 +136,13 @@ export class Children {
     const name = storedName(definition.name, definition.options.version);
     const child = { id, name, state, input: withParent(input, { id: ledger.id, step: step.label }) };
     const existing = await ledger.callStore(() =>
-      enqueue(this.#settings, child, definition.options.timeoutMs, ledger.traceparent),
+      enqueue(this.#settings, child, definition.options.timeoutMs, ledger.traceparent).catch((error: unknown) => {
+        // Aborts make room in a full store, so they must not need any.
+        if (state === 'aborting' && isQuorateError(error, 'store-full')) return undefined;
+        throw error;
+      }),
     );
+    if (existing === undefined) return new QuorateError('failed', `the child ${id} never began`, { outcome: 'failed' });
     const parent = existing && parentOf(existing.input);
     if (existing !== null && (parent?.id !== ledger.id || parent.step !== step.label))
       return new QuorateError('id-reused', `there is a transaction ${id} that is not this child; choose a new id`);

@@ -57,9 +57,9 @@ export interface StepOptions {
   readonly isFinal?: (error: unknown) => boolean;
   /**
    * The names of the events that cancel the step. Once such an event is in the inbox, the step's signal aborts, and it
-   * rejects with code `cancelled`; `details.event` is the event's name. If it may have had an effect, it is compensated
-   * as after a timeout. The event stays in the inbox, and cancels further steps, until `select` takes it. A pivot cannot
-   * be cancelled.
+   * rejects with code `cancelled`; `details.event` is the event's name. It gets 5 s to stop, and is then compensated as
+   * after a timeout. The event stays in the inbox, and cancels further steps, until `select` takes it or the saga calls
+   * `continueAsNew`. A pivot cannot be cancelled.
    *
    * @defaultValue none
    */

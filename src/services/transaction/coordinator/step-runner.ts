@@ -9,6 +9,7 @@ import {
   runObserved,
   sleepInBackground,
   unlessAborted,
+  waitAtMost,
   withAnySignal,
   withTimeout,
 } from '../../../base/waiting/index.js';
@@ -29,6 +30,7 @@ import type { AnySaga, StepContext } from './saga.js';
 import {
   requestedDelayMs,
   createStepContext,
+  GRACE_MS,
   greaterEffect,
   hasTimeout,
   MAX_IN_MEMORY_WAIT_MS,
@@ -211,7 +213,7 @@ export class StepRunner {
     this.#host.onStepFailed(step, new TimeoutError(`the step ${label}`, options.timeoutMs!, { outcome, ...cause }));
   }
 
-  /** Calls a step, and stops waiting for it at its deadline or cancellation. */
+  /** Calls a step, and stops waiting for it at its deadline, or soon after its cancellation. */
   #runWithDeadline(step: ExecutedStep, context: StepContext): unknown {
     if (!isInterruptible(step)) return step.branch.run(context);
     const limit = { clock: this.#settings.clock, timeoutMs: this.#remainingMs(step), what: `the step ${step.label}` };
@@ -227,7 +229,12 @@ export class StepRunner {
         return result;
       }),
     );
-    return unlessAborted(running, cancellation);
+    return unlessAborted(running, cancellation).catch(async (error: unknown) => {
+      // Let the step stop first, so that its compensation finds all of its work.
+      if (this.#isCancelled(step))
+        await waitAtMost({ clock: limit.clock, timeoutMs: GRACE_MS }, running).catch(() => {});
+      throw error;
+    });
   }
 
   /**

@@ -69,8 +69,8 @@ export function uncompensatableSteps(
 
 /**
  * Describes the confirmations and compensations that steps of an earlier release still need, but that the current
- * function cannot perform. A step's stored traits say whether it had a confirmation or a compensation, or was a pivot,
- * which cannot be undone.
+ * function cannot perform, and the children that it has left running. A step's stored traits say whether it had a
+ * confirmation or a compensation, or was a pivot, which cannot be undone.
  */
 export function missingHandlerProblems(
   { steps, uncalledLabels, history }: StepsToFinish,
@@ -85,7 +85,15 @@ export function missingHandlerProblems(
     if (!isDue || step?.branch[operation] !== undefined || history.isFinished(operation, label)) return [];
     return [missingHandlerMessage(label, operation, { isDone: effect === 'done' })];
   };
+  const orphans =
+    uncalledLabels.length === 0
+      ? []
+      : history.children.filter(({ step, hasEnded }) => !hasEnded && uncalledLabels.includes(step));
   return [
+    ...orphans.map(
+      ({ id }) =>
+        `its child ${id} has not ended, and its function no longer calls it: abort the child, or run the earlier function`,
+    ),
     ...uncalledLabels.flatMap((label) => problemsOf(label)),
     ...steps.flatMap((step) => problemsOf(step.label, step)),
   ];

@@ -77,6 +77,7 @@ describe.each([false, true])('with `pauseOnBug: %s`', (pauseOnBug) => {
     ['a listed class', () => Promise.reject(new SoldOut()), 0],
     ['a refused step', (step) => step('a', refuse), 0],
     ['a step whose error is final by `isFinal`', (step) => step('a', fail, { isFinal: () => true }), 0],
+    ['the refusal of all steps in `Promise.any`', (step) => Promise.any([step('a', refuse), step('b', refuse)]), 0],
     ["a step's timeout", (step) => step('a', fail, { timeoutMs: 500 }), 0],
     ["the saga's timeout", (step) => step.sleep('a', MINUTE), 0],
     ['a step that has used up its attempts', (step) => step('a', fail, { maxAttempts: 2 }), 1],

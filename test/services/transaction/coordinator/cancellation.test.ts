@@ -76,6 +76,24 @@ describe('a step with `cancelOn`', () => {
     expect(fail).toHaveBeenCalledOnce();
   });
 
+  it.each(['throws', 'returns'])('is compensated only after it has stopped, if it then %s', async (how) => {
+    const scene = new Scene();
+    const work = async (context: StepContext) => {
+      await untilAborted(context).catch(() => {});
+      await new Promise<void>((resolve) => scene.clock.after(2000, resolve));
+      scene.log.push('file closed');
+      if (how === 'throws') throw new Error('stopped');
+    };
+    const job = saga('job', (step) => step('export', work, { cancelOn, undo: scene.logAction('file deleted') }));
+    const sagas = scene.open([job]);
+    await sagas.start(job, 'j');
+    await scene.clock.run(100);
+    await sagas.send('j', 'cancel');
+    await expect(scene.settle(sagas.result('j'), 3000)).rejects.toMatchObject({ cause: { code: 'cancelled' } });
+    await scene.clock.run(3000);
+    expect(scene.log).toEqual(['file closed', 'file deleted']);
+  });
+
   it('is compensated again if it ignores its signal and succeeds', async () => {
     const [scene, undo] = [new Scene(), vi.fn()];
     const slow = () => new Promise((resolve) => scene.clock.after(20_000, () => resolve('file')));

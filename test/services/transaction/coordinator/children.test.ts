@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../../src/entries/core.js';
 import {
   FinalError,
   saga,
@@ -198,6 +199,37 @@ describe('a parent saga', () => {
     await scene.clock.run(MINUTE);
     expect(await scene.store.create(late!)).toMatchObject({ state: 'aborted' });
     expect([await openCount(scene), done.size]).toEqual([0, 0]);
+  });
+
+  it('can be aborted while the store has no room for its child', async () => {
+    const { scene, done, order, sagas } = setup();
+    const coordinator = scene.open(sagas);
+    await coordinator.start(order, 'o', ['a']);
+    vi.spyOn(scene.store, 'create').mockRejectedValue(new QuorateError('store-full', 'no room'));
+    await scene.clock.run(MINUTE);
+    expect([(await scene.store.get('o'))?.state, scene.problems[0]]).toEqual([
+      'open',
+      expect.stringContaining('no room'),
+    ]);
+    await coordinator.operator.abort('o');
+    await expect(scene.settle(coordinator.result('o'), MINUTE)).rejects.toMatchObject({ outcome: 'failed' });
+    expect([scene.log, done.size]).toEqual([['undo charge'], 0]);
+  });
+
+  it.each(['committed', 'aborted'])('is not %s before a child that a release has removed', async (state) => {
+    const { scene, ship } = setup();
+    const before = saga('parent', (step) => step.child('ship', ship, 'slow'));
+    const first = scene.open([before, ship]);
+    await first.start(before, 'p');
+    await scene.clock.run(3000);
+    await first.close();
+    const second = scene.open([saga('parent', () => {}), ship]);
+    await (state === 'aborted' ? second.operator.abort('p') : second.operator.retry('p'));
+    await scene.clock.run(10_000);
+    expect([await openCount(scene), scene.problems[0]]).toEqual([2, expect.stringContaining('its child p/ship')]);
+    await second.operator.abort('p/ship');
+    await scene.clock.run(10_000);
+    expect((await scene.store.get('p'))?.state).toBe(state);
   });
 
   it('waits for many children with few names of records', async () => {
