@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
 import { RaftNode, type FollowerStatus, type RaftNodeOptions } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
@@ -25,6 +26,55 @@ it.each<[string, Open<AnyNode, RaftNodeOptions<string>>]>([
     expect(notebook.lines).toHaveLength(4 * round);
   }
   expect(onError).not.toHaveBeenCalled();
+});
+
+describe.each<[string, Open<AnyNode, RaftNodeOptions<string>>]>([
+  ['Raft', (options) => RaftNode.open(options)],
+  ['Zab', (options) => ZabNode.open(options)],
+])('on %s, a preferred member that is still applying its log', (_, open) => {
+  async function startReplaying(onError: (error: unknown) => void) {
+    const cluster = await startLogCluster(open, { failback: { to: 'b', afterMs: 300 }, onError });
+    await cluster.leader();
+    await cluster.stop('b');
+    const other = await cluster.leader();
+    await write(cluster, other, 'one');
+    const replay = deferred();
+    (await cluster.start('b')).notebook.beforeApply = () => replay.promise;
+    return { cluster, other, finishReplay: replay.resolve };
+  }
+
+  it('leads only once it has caught up, and writes continue meanwhile', async () => {
+    const onError = vi.fn();
+    const { cluster, other, finishReplay } = await startReplaying(onError);
+    await cluster.run(2000);
+    await write(cluster, other, 'two');
+    finishReplay();
+    await cluster.until('b leads', () => other.node.status().leader === 'b');
+    expect(onError).not.toHaveBeenCalled();
+  });
+
+  it('still accepts a manual transfer', async () => {
+    const { cluster, other } = await startReplaying(vi.fn());
+    await cluster.run(100);
+    expect(await cluster.settled((other.node as RaftNode).transferLeadership('b'))).toBe('b');
+  });
+});
+
+it('a preferred member that is still applying its log refuses a leader that cannot see that', async () => {
+  const cluster = await startLogCluster<RaftNode<string>, RaftNodeOptions<string>>(
+    (options) => RaftNode.open(options),
+    {},
+  );
+  await cluster.leader();
+  await cluster.stop('b');
+  const other = await cluster.leader();
+  await write(cluster, other, 'one');
+  const replay = deferred();
+  (await cluster.start('b', { failback: { to: 'b' } })).notebook.beforeApply = () => replay.promise;
+  await cluster.run(100);
+  await expect(cluster.settled(other.node.transferLeadership('b'))).rejects.toMatchObject({ code: 'transfer-timeout' });
+  replay.resolve();
+  expect(await cluster.settled(other.node.transferLeadership('b'))).toBe('b');
 });
 
 type Status = ReturnType<Parameters<typeof runFailback>[0]['status']>;

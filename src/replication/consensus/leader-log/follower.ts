@@ -96,9 +96,15 @@ export function sendAcknowledgement(server: Server, { to, term, matchIndex }: Ac
 
 /** Replies that the log matches the leader's up to `matchIndex`, once the log is durable that far. */
 function accept(server: Server, to: NodeId, matchIndex: number, round: number): void {
-  const { state } = server;
+  const { state, options } = server;
   const reply = { type: 'appendEntriesReply', success: true, term: state.currentTerm, matchIndex, round } as const;
-  send(server, to, reply, durableAfter(state, matchIndex));
+  const reportsApplied = round > 0 && state.failbackTo === options.id;
+  send(
+    server,
+    to,
+    reportsApplied ? { ...reply, appliedIndex: state.lastApplied } : reply,
+    durableAfter(state, matchIndex),
+  );
 }
 
 /** Rejects an append, with a hint that helps the leader find the last matching entry (section 5.3). */

@@ -23,7 +23,8 @@ const WITH_TERM = 8;
 
 /**
  * Creates the codec for a log's channel. Appends and their replies use the binary format above, which copies each entry
- * once and adds a few bytes to it. All other messages use MessagePack.
+ * once and adds a few bytes to it. All other messages use MessagePack, as does a reply with `appliedIndex`, because
+ * older versions ignore unknown fields there.
  */
 export function leaderLogCodec(): Codec {
   return new LogCodec<LeaderLogMessage>(writeMessage, readMessage);
@@ -31,7 +32,7 @@ export function leaderLogCodec(): Codec {
 
 function writeMessage(writer: ByteWriter, message: LeaderLogMessage): boolean {
   if (message.type === 'appendEntries') writeAppend(writer, message);
-  else if (message.type === 'appendEntriesReply') writeReply(writer, message);
+  else if (message.type === 'appendEntriesReply' && !('appliedIndex' in message)) writeReply(writer, message);
   else return false;
   return true;
 }

@@ -50,6 +50,8 @@ export interface AppendAccepted {
   readonly term: number;
   readonly matchIndex: number;
   readonly round: number;
+  /** The last applied index. Only the preferred member of a failback sends it, in replies to heartbeats. @internal */
+  readonly appliedIndex?: number;
 }
 
 /**
@@ -104,6 +106,8 @@ export interface InstallSnapshotReply {
 export interface TimeoutNow {
   readonly type: 'timeoutNow';
   readonly term: number;
+  /** Set if the sender's failback waits for the `appliedIndex` of replies. Versions up to 1.0 do not. @internal */
+  readonly checksApplied?: true;
 }
 
 /**

@@ -25,6 +25,8 @@ import type { EarlyMessage } from './reorder-buffer.js';
  * @group Machine
  */
 export interface LeaderLogState extends LogMachineState {
+  /** The preferred member of a node's option `failback`, which reports its applied index to the leader. @internal */
+  failbackTo?: NodeId;
   /** Latest term the server has seen. Persistent. */
   currentTerm: number;
   /** The candidate that this server voted for in the current term. Persistent. */
@@ -108,6 +110,8 @@ export interface PeerState {
   nextIndex: number;
   /** The highest index known to be replicated on the follower (figure 2, `matchIndex[]`). */
   matchIndex: number;
+  /** The last index that the follower has applied, if it reports that: see `failbackTo`. @internal */
+  appliedIndex?: number;
   /**
    * How the leader sends entries. `probe`: one append at a time, until it finds where the logs match. `replicate`:
    * without waiting for answers. `snapshot`: as a snapshot, because the follower needs entries that are gone.

@@ -3,6 +3,7 @@ import type { Clock } from '../../../../base/core/clock.js';
 import { checkNodeId, type NodeId } from '../../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
 import { reporter, createWarnOnce, type ReportOptions } from '../../../../base/core/report.js';
+import type { LeaderLogState } from '../state.js';
 import type { LeaderLogStatus } from './status.js';
 
 /** The option `failback`: which member should lead whenever it can. */
@@ -10,7 +11,8 @@ export interface FailbackOptions {
   /** The id of the preferred member. It must be a voter. */
   readonly to: NodeId;
   /**
-   * How long that member must answer and keep up with the log, without a break, before it leads again. In milliseconds.
+   * How long that member must answer and keep up with storing and applying the log, without a break, before it leads
+   * again. In milliseconds.
    * @defaultValue 30 election timeouts
    */
   readonly afterMs?: number;
@@ -61,8 +63,30 @@ interface FailbackSettings extends ReportOptions {
   readonly tuning: { readonly electionTimeoutMs: number };
 }
 
-/** Transfers leadership to the preferred member whenever it has been healthy for long enough, until the node closes. */
-export async function runFailback(node: FailbackNode, host: FailbackHost, settings: FailbackSettings): Promise<void> {
+/** Starts the failback, if the option is set. The preferred member then reports its applied index to the leader. */
+export function startFailback(
+  node: FailbackNode,
+  host: FailbackHost,
+  settings: FailbackSettings,
+  state: LeaderLogState,
+): void {
+  if (settings.failback === null) return;
+  const { to } = settings.failback;
+  state.failbackTo = to;
+  void runFailback(node, host, settings, () => state.peers.find(({ id }) => id === to)?.appliedIndex ?? Infinity);
+}
+
+/**
+ * Transfers leadership to the preferred member whenever it has been healthy for long enough, until the node closes.
+ *
+ * @param appliedIndex - the index that the preferred member has applied; `Infinity` if it does not report that
+ */
+export async function runFailback(
+  node: FailbackNode,
+  host: FailbackHost,
+  settings: FailbackSettings,
+  appliedIndex = (): number => Infinity,
+): Promise<void> {
   if (settings.failback === null) return;
   const { clock } = settings;
   const { to, afterMs } = settings.failback;
@@ -80,7 +104,7 @@ export async function runFailback(node: FailbackNode, host: FailbackHost, settin
       const message = `failback.to is ${to}, but the voters are ${status.members.join(', ')}; name one of them, or add ${to}`;
       warnOnce(`failback ${to}`, 'invalid-option', () => message);
     }
-    const dueAt = Math.max(health.healthySince(status, clock.now()) + afterMs, retryAt);
+    const dueAt = Math.max(health.healthySince(status, appliedIndex(), clock.now()) + afterMs, retryAt);
     if (clock.now() < dueAt || status.changing || status.transferringTo !== null) continue;
     try {
       await node.transferLeadership(to);
@@ -91,7 +115,7 @@ export async function runFailback(node: FailbackNode, host: FailbackHost, settin
   }
 }
 
-/** Tracks a voter's health. A voter is healthy while it responds, and stores each committed entry, within a timeout. */
+/** Tracks a voter's health: whether it responds, and stores and applies each committed entry, within a timeout. */
 class FollowerHealth {
   readonly #id: NodeId;
   readonly #timeoutMs: number;
@@ -111,11 +135,11 @@ class FollowerHealth {
    * Returns the time since which the follower has been healthy, or `Infinity` if it is unhealthy. Called at each
    * heartbeat.
    */
-  healthySince({ term, peers, commitIndex }: Status, now: number): number {
+  healthySince({ term, peers, commitIndex }: Status, appliedIndex: number, now: number): number {
     const peer = peers.find(({ id }) => id === this.#id);
     const isResponsive = peer !== undefined && peer.voter && peer.silentMs < this.#timeoutMs;
     const mustReset = !isResponsive || term !== this.#target.term || now - this.#target.at > this.#timeoutMs;
-    if (!mustReset && peer.matchIndex < this.#target.index) return this.#since;
+    if (!mustReset && Math.min(peer.matchIndex, appliedIndex) < this.#target.index) return this.#since;
     this.#since = mustReset ? Infinity : Math.min(this.#since, now);
     this.#target = { term, index: Math.max(1, commitIndex), at: now };
     return this.#since;

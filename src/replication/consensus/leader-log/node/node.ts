@@ -27,7 +27,7 @@ import type { Configuration, Entry, Member } from '../entry.js';
 import { Forwarding, type ForwardingHost } from '../forwarding.js';
 import type { LeaderLogMachine } from '../machine.js';
 import { DroppedMessages } from './dropped-messages.js';
-import { runFailback } from './failback.js';
+import { startFailback } from './failback.js';
 import { openForwardedProposals, type ForwardedProposals } from './forwarded-proposals.js';
 import { handOver } from './handover.js';
 import { createHostOptions, type Host, type HostOptions } from './host.js';
@@ -133,7 +133,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     }
     this.#forwardedProposals =
       this.#forwarding && openForwardedProposals(options, this.#forwarding, this.#host.log, state, this.#removalWatch);
-    void runFailback(this, this.#host, options);
+    startFailback(this, this.#host, options, state);
   }
 
   #openHost({ machine, parse, canReach, divergenceChecks, ignores, ended }: NodeProtocol): Host<Result> {
