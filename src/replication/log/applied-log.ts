@@ -93,6 +93,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   readonly #maxCommandBytes: number;
   readonly #warnOnce: WarnOnce;
   #index: number;
+  #startedIndex = 0;
   #hasCommands: boolean;
   #lastRequest = 0;
   /** The time spent in the state machine since the last yield to the event loop. */
@@ -120,6 +121,11 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   /** The last index that the state machine has applied. */
   get index(): number {
     return this.#index;
+  }
+
+  /** The last index passed to the state machine. It is above `index` while an async `apply` runs. @internal */
+  get startedIndex(): number {
+    return this.#startedIndex;
   }
 
   /** The last index that a snapshot taken now would cover; 0 until a command has been applied. */
@@ -216,6 +222,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     const commands = entries
       .filter((entry): entry is Entry & CommittedCommand => entry.type === 'command')
       .map(detachCommand);
+    this.#startedIndex = entries.at(-1)!.index;
     const startedAt = this.#options.clock.now();
     const results = commands.length === 0 ? [] : this.#applyCommands(commands);
     this.#busyMs += this.#options.clock.now() - startedAt;

@@ -260,7 +260,12 @@ export class AsyncPrimaryBackupNode<Result = unknown>
    * @param shard - the name of this log in session tokens; needed if a session uses several logs
    */
   positions(shard = 'state'): SessionPositions {
-    return this.#position.of(shard);
+    const settle = async <Value>(call: () => Value | Promise<Value>): Promise<Value> => {
+      const value = await call();
+      await this.#node.waitForRunningApply();
+      return value;
+    };
+    return { ...this.#position.of(shard), settle };
   }
 
   /** Returns this member's status. On the primary, a failover could lose the entries applied beyond `commitIndex`. */

@@ -57,9 +57,7 @@ export class AppliedPosition {
   }
 }
 
-/**
- * The error for a forwarded call that ran on the primary, when this member cannot catch up to issue a session token.
- */
+/** The error for a call that ran, when this member cannot catch up to issue a session token. */
 export function noTokenError(cause: unknown): QuorateError {
   const message = 'the call ran, but this member cannot catch up to issue a session token; read from the primary';
   return new QuorateError('replica-behind', message, { cause, outcome: 'unknown' });

@@ -297,9 +297,26 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
       // With a primary of an older version, a forwarded command may resolve before this member has applied it.
       if (this.#settings.forwardProposals && this.#proposalsAsBackup !== before)
         await this.read().catch((cause: unknown) => Promise.reject(noTokenError(cause)));
+      await this.waitForRunningApply();
       return value;
     };
     return { ...this.#position.of(shard), settle };
+  }
+
+  /**
+   * Waits until the position includes a running async `apply` or `restore`, whose changes a call may have seen.
+   *
+   * @internal
+   */
+  async waitForRunningApply(): Promise<void> {
+    const { install } = this.#state;
+    const index = install?.finishing === true ? install.index : this.host.log.startedIndex;
+    if (index <= this.host.log.index) return;
+    try {
+      await this.host.requireOpen().reached(index);
+    } catch (cause) {
+      throw noTokenError(cause);
+    }
   }
 
   /** Whether the state machine has entries that another primary may lack. @internal */

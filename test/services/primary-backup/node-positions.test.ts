@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
 import { initialState } from '../../../src/entries/primary-backup.js';
 import { AppliedPosition } from '../../../src/services/primary-backup/node-positions.js';
 import { line, numberedLines } from '../../replication/log/log-cluster.js';
@@ -13,6 +14,23 @@ describe('a read with a token', () => {
     await cluster.run(50);
     cluster.rejoin('b');
     expect((await cluster.settled(reading)).value).toEqual(['one']);
+  });
+
+  it.each([
+    ['synchronous', startSynchronous],
+    ['asynchronous', startAsynchronous],
+  ])('gets a token that includes a running async `apply`, in %s mode', async (_, start) => {
+    const { scene, cluster } = await start();
+    const { notebook, node } = cluster.get('a');
+    const applying = deferred();
+    notebook.beforeApply = () => (notebook.lines.push('visible early'), applying.promise);
+    const writing = node.propose(line('one'));
+    await scene.untilHas('a', ['visible early']);
+    const reading = scene.sessions('a').run('', () => [...notebook.lines]);
+    await cluster.run(10);
+    applying.resolve();
+    await cluster.settled(writing);
+    expect(await cluster.settled(reading)).toEqual({ value: ['visible early'], token: scene.sessions('a').token });
   });
 
   it('sees a write that a backup has forwarded', async () => {
