@@ -249,6 +249,12 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     this.#idleTime.restored(table);
   }
 
+  /** The number of the least recently used session. */
+  get longestIdleSession(): number | undefined {
+    const [session] = this.#table.sessions();
+    return session?.number;
+  }
+
   status(): SessionMachineStatus {
     const { size, time, rules, limits } = this.#table;
     let results = 0;

@@ -1,6 +1,7 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { Collection } from './collections/collection.js';
 import type { AnyState } from './define.js';
+import { Outages } from './outages.js';
 import { Programs } from './programs.js';
 import { encodeSnapshot, readSnapshot } from './snapshot.js';
 import { Store, type Warn } from './store.js';
@@ -19,11 +20,7 @@ export class StateContents {
   programs = new Programs({}, false);
   /** The time of the last command. */
   time = 0;
-  /**
-   * A log time at which, according to the applied updates, no expiry or scheduled call was waiting to be processed. It
-   * is not stored in snapshots.
-   */
-  caughtUpAt = -Infinity;
+  readonly outages = new Outages();
   /**
    * The number (`context.index`) of the last command. It is tracked only once a log entry can hold several commands.
    */

@@ -54,6 +54,8 @@ export interface QueryReads extends ReadTracker {
 export interface MachineParts {
   readonly contents: () => StateContents;
   readonly observer: () => ChangeObserver;
+  /** The time that a command would get now. */
+  readonly now: () => number;
   /** Passes commands through session deduplication. `run` receives the payload of each command that must be applied. */
   readonly applyDeduplicated: (commands: readonly CommittedCommand[], run: RunCommand) => readonly CommandAnswer[];
 }
@@ -115,6 +117,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
     return {
       contents: () => this.contents,
       observer: () => this.observer,
+      now: () => this.time.read(),
       applyDeduplicated: (commands, run) => {
         this.#run = run;
         return this.#sessions.apply(commands) as readonly CommandAnswer[]; // state functions are synchronous
@@ -143,6 +146,16 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   /** Whether the state includes built-in states, such as job queues. See `combineStates`. */
   get hasParts(): boolean {
     return this.#definition.parts !== undefined;
+  }
+
+  /** Whether the state is one of the library's own, such as that of a store. */
+  get isBuiltIn(): boolean {
+    return this.#definition.isBuiltIn === true;
+  }
+
+  /** The number of the least recently used session. */
+  get longestIdleSession(): number | undefined {
+    return this.#sessions.longestIdleSession;
   }
 
   get effects(): CommandEffects {

@@ -1,6 +1,7 @@
 /**
  * Queries see the state as of its last commit. After an outage that commit is old, so a linearizable query waits until
- * the primary has committed the overdue expiries and timers.
+ * the primary has committed the overdue expiries and timers. It does not wait for timers that are only late because
+ * many were due at once.
  */
 import type { Clock } from '../../base/core/clock.js';
 import { sleepInBackground } from '../../base/waiting/index.js';
@@ -23,11 +24,10 @@ export function isOverdue({ contents, time }: CollectionMachine, graceMs: number
   const { next, nextCall } = contents.store.scheduler;
   if (next === undefined) return false;
   const cutoff = Math.min(time.read() - graceMs, limit);
-  // All timers that were due by `caughtUpAt` have run, so a pending timer with an earlier time was backdated. Do not
-  // wait for backdated timers, because commands could keep adding them.
-  if (contents.caughtUpAt >= cutoff) return false;
   // Element 0 is the due time. An expired entry is hidden once the committed time passes it, but a timer has to run.
-  return next[0] <= cutoff && (contents.time < cutoff || (nextCall?.[0] ?? Infinity) <= cutoff);
+  const isRunningCalls = nextCall !== undefined && nextCall[0] <= contents.time;
+  if (isRunningCalls) return contents.outages.hasDelayedCall(contents.store.scheduler, cutoff);
+  return next[0] <= cutoff && contents.time < cutoff;
 }
 
 /** Waits until the expiries and timers that are overdue now have been committed, or until commits stall. */

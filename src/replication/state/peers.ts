@@ -42,6 +42,11 @@ export class Peers {
     return Object.keys(this.#status.addresses);
   }
 
+  /** Whether a node is a member. */
+  has(id: NodeId): boolean {
+    return Object.hasOwn(this.#status.addresses, id);
+  }
+
   get others(): NodeId[] {
     return this.all.filter((member) => member !== this.id);
   }

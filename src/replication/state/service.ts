@@ -20,6 +20,7 @@ import { belongsToPart } from './combine.js';
 import { decodeCall, nameOfCall } from './command.js';
 import type { CommandService } from './command-service.js';
 import type { CollectionMachine } from './machine.js';
+import { proposeForMember } from './member-commands.js';
 import { GRACE_MS, isOverdue, waitForOverdue } from './overdue.js';
 import type { Peers } from './peers.js';
 import type { Dispatcher, MemberRequest } from './updates/dispatcher.js';
@@ -100,7 +101,10 @@ export class StateService {
     const { commands, machine, dispatcher, peers } = this.#options;
     if (!isInternal && machine.hasParts) this.#refuseParts(body);
     // No abort signal: passing one would cost 10 % of the leader's CPU.
-    if (isBytes(body)) return commands.propose(body);
+    if (isBytes(body))
+      return isInternal && peers.has(context.from)
+        ? proposeForMember(this.#options, context.from, body)
+        : commands.propose(body);
     if (body === 'members') return this.#members(isInternal);
     if (body === TIME_OF_DAY) return machine.time.localTime();
     if (body === EFFECTS) return machine.effects.all;

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { Outages } from '../../../src/replication/state/outages.js';
 import { isOverdue } from '../../../src/replication/state/overdue.js';
 
 it.each([
@@ -6,8 +7,22 @@ it.each([
   ['an expired entry that a later commit hides', 1000, false, false],
   ['a timer that a later commit has not run yet', 1000, true, true],
 ])('`isOverdue` decides whether queries wait for %s', (_case, committedAt, isTimer, expected) => {
-  const next = [500, 0, 0];
-  const scheduler = { next, nextCall: isTimer ? next : undefined };
-  const contents = { showCommitted() {}, time: committedAt, store: { scheduler } };
+  const next = [400, 0, 0];
+  const scheduler = { next, nextCall: isTimer ? next : undefined, firstCallFrom: () => next };
+  const outages = new Outages();
+  outages.applied(1, 0, committedAt, 1000);
+  const contents = { showCommitted() {}, time: committedAt, outages, store: { scheduler } };
   expect(isOverdue({ contents, time: { read: () => 1000 } } as never, 100)).toBe(expected);
+});
+
+it.each([
+  ['was begun on time after an idle period', { epoch: 1, time: 5010, lastAppliedAt: 1000 }, false],
+  ['fell due while the primary ran a backlog', { epoch: 1, time: 9000, lastAppliedAt: 8990 }, false],
+  ['fell due while the primary was paused', { epoch: 1, time: 9000, lastAppliedAt: 1000 }, true],
+  ['fell due before a restart that has just replayed the log', { epoch: 2, time: 9000, lastAppliedAt: 8990 }, true],
+])('`Outages` decides whether an outage has delayed a timer that %s', (_case, update, expected) => {
+  const outages = new Outages();
+  outages.applied(1, 1000, 1000, update.lastAppliedAt);
+  outages.applied(update.epoch, 1000, update.time, update.time);
+  expect(outages.hasDelayedCall({ firstCallFrom: () => [5000, 0, 0] }, 20_000)).toBe(expected);
 });

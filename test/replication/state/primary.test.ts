@@ -400,6 +400,17 @@ describe('queries', () => {
     expect(pair.members.map(({ machine }) => isOverdue(machine, 100))).toEqual([false, false]);
   });
 
+  it('do not wait for a backlog of timers that the primary began on time', async () => {
+    const pair = await Pair.start();
+    await pair.run(call('countAt', pair.clock.wall() + 5000, 600));
+    await pair.clock.run(5000);
+    void pair.submit(call('stamp'));
+    await pair.commit(1);
+    await pair.clock.run(2000);
+    expect(pair.members.map(({ machine }) => machine.contents.store.scheduler.size > 0)).toContain(true);
+    expect(pair.members.map(({ machine }) => isOverdue(machine, 100))).toEqual([false, false]);
+  });
+
   it('wait while only some of the overdue timers are committed', async () => {
     const pair = await Pair.start();
     await pair.run(call('countAt', pair.clock.wall() + 100, 600));

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { counter, defineState, openClient, openReplica, type ReplicaOptions } from '../../../src/entries/state.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 
@@ -14,10 +14,18 @@ async function start(limitsById: Record<string, Limits>) {
   const network = new MemoryNetwork({ clock, latencyMs: 1 });
   const ids = Object.keys(limitsById);
   const members = Object.fromEntries(ids.map((id) => [id, null]));
+  const stores = new Map(ids.map((id) => [id, new MemoryStore()]));
   const warned = vi.fn();
   const open = async (id: string) => {
     const log = (level: string, message: string): void => void (level === 'warn' && warned(id, message));
-    const parts = { transport: network.transport(id), journal: new MemoryJournal(), members, state, clock, seed: 1 };
+    const parts = {
+      transport: network.transport(id),
+      journal: new MemoryJournal({ store: stores.get(id)! }),
+      members,
+      state,
+      clock,
+      seed: 1,
+    };
     const replica = await openReplica({ ...parts, log, ...limitsById[id] });
     onTestFinished(() => time.settled(replica.close()));
     return replica;
@@ -27,7 +35,7 @@ async function start(limitsById: Record<string, Limits>) {
   /** Votes from a new client that never closes its session. */
   const visit = (id: string) =>
     time.settled(openClient({ transport: network.transport(id), members: ids, state, clock }).state.vote());
-  return { time, replicas, warned, visit };
+  return { time, replicas, warned, visit, open };
 }
 
 it('a state refuses clients beyond `maxSessions`, until idle sessions reach `sessionTimeoutMs`', async () => {
@@ -37,6 +45,20 @@ it('a state refuses clients beyond `maxSessions`, until idle sessions reach `ses
   await expect(visit('early')).rejects.toMatchObject({ code: 'too-many-sessions', outcome: 'failed' });
   await time.clock.run(10_000);
   expect(await visit('late')).toBe(3);
+});
+
+it('a member gets a session although visitors have filled the table', async () => {
+  const limits = { maxSessions: 5 };
+  const { time, replicas, visit, open } = await start({ a: limits, b: limits, c: limits });
+  for (const replica of replicas) await time.settled(replica.close().then(() => replica.transport.close()));
+  const [a, b] = await Promise.all([open('a'), open('b')]);
+  await time.clock.run(5000);
+  for (let page = 0; a.status().sessions.sessions < 5; page++) await visit(`page-${page}`);
+  await expect(visit('late')).rejects.toMatchObject({ code: 'too-many-sessions' });
+  const c = await open('c');
+  const votes = await time.settled(c.state.vote());
+  expect(await time.settled(Promise.all([a.state.vote(), b.state.vote()]))).toContain(votes + 2);
+  expect(a.status().sessions.sessions).toBe(5);
 });
 
 it.each([

@@ -5,7 +5,7 @@
  */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
 import { inMicrotask } from '../../../base/core/microtask.js';
@@ -68,10 +68,13 @@ const NOTIFY_ATTEMPTS = 20;
  */
 const SLOW_FOR_MS = 60_000;
 
+/** For how long a member runs the commands after it has called one that the primary lacked, in milliseconds. */
+const APPOINTED_FOR_MS = 5000;
+
 /**
  * Routes commands to the primary, the member that runs them. That is the leader, unless its program version differs
- * from the data's, or commands are so slow that they would trigger an election. Then the leader appoints a follower as
- * acting primary, which proposes its updates through the leader.
+ * from the data's, it lacks a command that a member calls, or commands are so slow that they would trigger an election.
+ * Then the leader appoints a follower as acting primary, which proposes its updates through the leader.
  */
 export class Dispatcher {
   /**
@@ -89,6 +92,8 @@ export class Dispatcher {
   readonly #skippedUntil = new Map<NodeId, number>();
   /** The duration of the last slow run of commands, and the time until which the leader delegates because of it. */
   #lastSlowRun = { ms: 0, until: -Infinity };
+  /** The member that `appoint` chose, and the time until which it is preferred. */
+  #appointed: { readonly member: NodeId; readonly until: number } | null = null;
   /** On an acting primary: when its role expires. */
   #leaseUntil = -Infinity;
   #timer: { readonly at: number; readonly cancel: Cancel } | null = null;
@@ -135,6 +140,14 @@ export class Dispatcher {
       : this.#delegate(this.#actingPrimary, commands);
   }
 
+  /** Has a member run the commands for a while, since it has one that the primary lacks. Returns whether it does now. */
+  appoint(member: NodeId): boolean {
+    const { peers, clock } = this.#options;
+    this.#appointed = { member, until: clock.now() + APPOINTED_FOR_MS };
+    this.reconcile();
+    return (this.#actingPrimary ?? peers.id) === member;
+  }
+
   /** Answers another member. */
   answer(request: MemberRequest): unknown {
     const { log, clock } = this.#options;
@@ -175,7 +188,9 @@ export class Dispatcher {
     const { peers, versions, clock } = this.#options;
     const now = clock.now();
     const isSlow = now < this.#lastSlowRun.until;
-    for (const candidates of [versions.migrating, versions.serving]) {
+    if (this.#appointed !== null && now >= this.#appointed.until) this.#appointed = null;
+    const { migrating, serving } = versions;
+    for (const candidates of [migrating, serving.filter((member) => member === this.#appointed?.member), serving]) {
       if (candidates.includes(peers.id) && !isSlow) return null;
       const responsive = candidates.filter((member) => !(now < this.#skippedUntil.get(member)!));
       // Keep the acting primary even if it looks unreachable: a slow command may have made its connection time out.
@@ -202,10 +217,24 @@ export class Dispatcher {
     try {
       return (await peers.ask(follower, { $run: commands }, { timeoutMs })) as readonly CommandAnswer[];
     } catch (error) {
+      if (isQuorateError(error, 'unknown-function') && this.#isOtherPrimaryAfterRefusal(follower))
+        return this.submit(commands);
       const { kind } = meaningOf(error);
       if (kind === 'no-answer' || kind === 'not-taken' || kind === 'stopped') this.#skipMember(follower);
       throw error;
     }
+  }
+
+  /**
+   * Ends the appointment of a follower that lacks a command, which the usual primary may have. Returns whether another
+   * member runs the commands now.
+   */
+  #isOtherPrimaryAfterRefusal(follower: NodeId): boolean {
+    if (this.#appointed?.member === follower) {
+      this.#appointed = null;
+      this.reconcile();
+    }
+    return this.#actingPrimary !== follower;
   }
 
   #skipMember(member: NodeId): void {

@@ -96,12 +96,13 @@ export class UpdateLog {
     const observer = this.#machine.observer();
     if (version !== contents.chain!.version) observer.changedAll();
     else if (observer.isWatching) visit(changes, observer.changed);
+    contents.outages.applied(contents.chain!.epoch, contents.time, time, this.#machine.now());
     contents.number = number;
     contents.time = time;
     // The primary runs client commands only after all due timers, so an update with commands shows that no timer was
-    // due at `time`. A version change resets that knowledge, because timers may have been waiting for the migration.
-    if (commands.length > 0) contents.caughtUpAt = time;
-    else if (version !== contents.chain!.version) contents.caughtUpAt = -Infinity;
+    // due at `time`. A migration counts as an outage, because timers may have been waiting for it.
+    if (commands.length > 0) contents.outages.clear();
+    else if (version !== contents.chain!.version) contents.outages.add(Number.MIN_SAFE_INTEGER, time);
     contents.chain!.version = version;
     if (!isLast) return;
     // The log now switches back to calls. Enable batches, or commands would be numbered by their log index, which may
