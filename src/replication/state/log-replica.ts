@@ -32,7 +32,6 @@ import type { Peers } from './peers.js';
 import type { LogReplicaOptions, Replica, ReplicaNode, StateStatus } from './replica.js';
 import { openStateRequests, payloadLimitOf, StateService } from './service.js';
 import { ReplicaMaintenance } from './maintenance.js';
-import { proposeForMember } from './member-commands.js';
 import { WatchHub } from './watches/hub.js';
 import { Watches, type WatchQuery } from './watches/watches.js';
 
@@ -130,8 +129,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       onRequest,
     }));
     const answerLocally = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
-      if (isBytes(body))
-        return proposeForMember({ machine, commands, dispatcher, peers }, id, body, signal && { signal });
+      if (isBytes(body)) return service.proposeOwn(body, signal);
       const limit = { clock, signal, timeoutMs, what: 'onRequest' };
       return withTimeout(limit, (end) => service.answerOther(body, end)).catch(throwAsCallResult);
     };

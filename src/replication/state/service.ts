@@ -120,6 +120,11 @@ export class StateService {
     throw new QuorateError('not-served', `${peers.id} does not know ${context.from} as a member`);
   }
 
+  /** Proposes a command of this member itself. */
+  proposeOwn(command: Uint8Array, signal?: AbortSignal): Promise<unknown> {
+    return proposeForMember(this.#options, this.#options.peers.id, command, signal && { signal });
+  }
+
   /**
    * Throws if a request calls a built-in component, such as the job queues. Clients on extra transports, such as
    * browsers, may use only the user-defined state.

@@ -97,7 +97,7 @@ export function sendAcknowledgement(server: Server, { to, term, matchIndex }: Ac
 /** Replies that the log matches the leader's up to `matchIndex`, once the log is durable that far. */
 function accept(server: Server, to: NodeId, matchIndex: number, round: number): void {
   const { state, options } = server;
-  const reply = { type: 'appendEntriesReply', success: true, term: state.currentTerm, matchIndex, round } as const;
+  const ack = { type: 'appendEntriesReply', success: true, term: state.currentTerm, matchIndex, round } as const;
   const reportsApplied = round > 0 && state.failbackTo === options.id;
   send(
     server,
