@@ -98,13 +98,8 @@ export function sendAcknowledgement(server: Server, { to, term, matchIndex }: Ac
 function accept(server: Server, to: NodeId, matchIndex: number, round: number): void {
   const { state, options } = server;
   const ack = { type: 'appendEntriesReply', success: true, term: state.currentTerm, matchIndex, round } as const;
-  const reportsApplied = round > 0 && state.failbackTo === options.id;
-  send(
-    server,
-    to,
-    reportsApplied ? { ...reply, appliedIndex: state.lastApplied } : reply,
-    durableAfter(state, matchIndex),
-  );
+  const reply = round > 0 && state.failbackTo === options.id ? { ...ack, appliedIndex: state.lastApplied } : ack;
+  send(server, to, reply, durableAfter(state, matchIndex));
 }
 
 /** Rejects an append, with a hint that helps the leader find the last matching entry (section 5.3). */
