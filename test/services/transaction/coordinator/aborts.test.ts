@@ -18,6 +18,20 @@ it('a failing step is retried on time while a parallel step runs', async () => {
   expect(scene.log).toEqual(['notified']);
 });
 
+it('`pauseOnBug` pauses a saga if a bug is among the errors of `Promise.any`', async () => {
+  const scene = new Scene();
+  const job = saga('job', (step) => Promise.any([step('a', refuse), fail()]), { pauseOnBug: true });
+  await expect(scene.settle(scene.open([job]).run(job, 'j'))).rejects.toMatchObject({ code: 'needs-attention' });
+});
+
+it('a failing step needs attention even if its backoffs are short', async () => {
+  const scene = new Scene();
+  const job = saga('job', (step) => step('notify', fail), { maxPauseMs: 200 });
+  await expect(scene.settle(scene.open([job]).run(job, 'j'), MINUTE)).rejects.toMatchObject({
+    code: 'needs-attention',
+  });
+});
+
 describe('compensations', () => {
   function start(undoSecond: (scene: Scene, context: StepContext) => unknown) {
     const scene = new Scene();
@@ -80,6 +94,7 @@ describe.each([false, true])('with `pauseOnBug: %s`', (pauseOnBug) => {
     ['the refusal of all steps in `Promise.any`', (step) => Promise.any([step('a', refuse), step('b', refuse)]), 0],
     ["a step's timeout", (step) => step('a', fail, { timeoutMs: 500 }), 0],
     ["the saga's timeout", (step) => step.sleep('a', MINUTE), 0],
+    ['a step with an invalid option', (step) => step('a', () => void saga('b', fail, { attentionAfter: 0 })), 1],
     ['a step that has used up its attempts', (step) => step('a', fail, { maxAttempts: 2 }), 1],
   ])('%s aborts a saga', async (_, run, reports) => {
     const scene = new Scene();

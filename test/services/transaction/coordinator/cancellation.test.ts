@@ -62,6 +62,19 @@ describe('a step with `cancelOn`', () => {
     expect(scene.problems).toEqual([]);
   });
 
+  it('does not pass its event to the next run', async () => {
+    const scene = new Scene();
+    const job = saga('job', (step, isFirst: boolean) =>
+      step('export', isFirst ? untilAborted : () => 'ran', { cancelOn }).catch(
+        () => isFirst && step.continueAsNew(false),
+      ),
+    );
+    const sagas = scene.open([job]);
+    await sagas.start(job, 'j', true);
+    await sagas.send('j', 'cancel');
+    expect(await scene.settle(sagas.result('j'))).toBe('ran');
+  });
+
   it.each([
     ['short', 900],
     ['long', 600_000],

@@ -6,6 +6,8 @@ import {
   TransactionAbortedError,
   type TransactionStore,
 } from '../../../../src/entries/transaction.js';
+import { voters } from '../../../../src/services/transaction/branch.js';
+import { ABORT, CHILD_ENDED } from '../../../../src/services/transaction/records.js';
 import { Scene } from './scene.js';
 
 const [MINUTE, HOUR] = [60_000, 3_600_000];
@@ -102,6 +104,80 @@ describe('a child saga', () => {
     expect((await scene.store.get('taken'))?.state).toBe('open');
   });
 
+  it.each([
+    ['parent', 'other', 'first'],
+    ['step', 'p', 'second'],
+  ])('is refused if its id belongs to the child of another %s', async (_, id, lastStep) => {
+    const { scene, ship } = setup();
+    const parent = saga('parent', async (step, names: string[]) => {
+      for (const name of names) await step.child(name, ship, 'a', { id: 'taken' });
+    });
+    const sagas = scene.open([parent, ship]);
+    if (id === 'other') await scene.settle(sagas.run(parent, 'p', ['first']));
+    const refused = { step: lastStep, cause: { code: 'id-reused' } };
+    await expect(scene.settle(sagas.run(parent, id, ['first', 'second']))).rejects.toMatchObject(refused);
+  });
+
+  it('is started once if its id changes in a replay', async () => {
+    const { scene, ship } = setup();
+    let replays = 0;
+    const parent = saga('parent', (step) => step.child('ship', ship, 'slow', { id: `parcel-${replays++}` }));
+    const sagas = scene.open([parent, ship]);
+    await sagas.start(parent, 'p');
+    await scene.clock.run(3000);
+    await sagas.operator.abort('p');
+    await scene.clock.run(3000);
+    expect([(await scene.store.get('parcel-0'))?.state, await openCount(scene)]).toEqual(['aborted', 0]);
+  });
+
+  it('gives the class of its error to its parent', async () => {
+    class SoldOut extends Error {}
+    const scene = new Scene();
+    const child = saga('child', () => Promise.reject(new SoldOut()), { errors: { SoldOut } });
+    const parent = saga('parent', async (step) => {
+      const { cause } = await step.child('run', child).catch((error: unknown) => error as Error);
+      return step.sleep('replay', MINUTE).then(() => cause instanceof SoldOut);
+    });
+    expect(await scene.settle(scene.open([parent, child]).run(parent, 'p'))).toBe(true);
+  });
+
+  it.each([0, 1])('gets the option `undo` only if its abort may have left an effect (%i)', async (effects) => {
+    const [scene, undo] = [new Scene(), vi.fn()];
+    const child = saga('child', (step) => step('no undo', effects ? () => {} : refuse).then(refuse));
+    const parent = saga('parent', (step) => step.child('run', child, undefined, { undo }).catch(() => {}));
+    await scene.settle(scene.open([parent, child]).run(parent, 'p'));
+    expect(undo).toHaveBeenCalledTimes(effects);
+  });
+
+  it.each([
+    ['committing', () => {}],
+    ['aborting', refuse],
+  ])('is stored as %s before it tells its parent, so that the decision cannot change', async (state, run) => {
+    const [scene, states] = [new Scene(), new Set<unknown>()];
+    const child = saga('child', run as () => unknown);
+    const parent = saga('parent', (step) => step.child('run', child).catch(() => {}));
+    const update = scene.store.update.bind(scene.store);
+    vi.spyOn(scene.store, 'update').mockImplementation(async (id, token, change) => {
+      if (change.steps?.some(({ name }) => name.startsWith(CHILD_ENDED)))
+        states.add((await scene.store.get('p/run'))?.state);
+      return update(id, token, change);
+    });
+    await scene.settle(scene.open([parent, child]).run(parent, 'p'));
+    expect([...states]).toEqual([state]);
+  });
+
+  it('ends if its parent has been deleted', async () => {
+    const { scene, order, sagas } = setup();
+    const coordinator = scene.open(sagas);
+    await coordinator.start(order, 'o', ['slow']);
+    await scene.clock.run(3000);
+    await scene.store.update('o', (await scene.store.get('o'))!.token, { state: 'aborted' });
+    await scene.clock.run(1000);
+    await scene.store.clean(0, 10);
+    await coordinator.send('o/ship slow', 'collected');
+    expect(await scene.settle(coordinator.result('o/ship slow'), 3000)).toBe('slow shipped');
+  });
+
   it('gets a valid id of its own if the default would be too long', async () => {
     const { scene, order, sagas } = setup();
     expect(await scene.settle(scene.open(sagas).run(order, 'o'.repeat(128), ['a', 'b']))).toHaveLength(2);
@@ -165,6 +241,19 @@ describe('a parent saga', () => {
     expect(scene.log).toEqual(['mail']);
   });
 
+  it('gets the results of many children while a long step keeps it in memory', async () => {
+    const scene = new Scene();
+    const ship = saga('ship', (step) => step.sleep('drive', 2000));
+    const parent = saga('parent', async (step) => {
+      void step('transcode', () => new Promise(() => {}));
+      await Promise.all(Array.from({ length: 25 }, () => step.child('ship', ship)));
+      await step('mail', scene.logAction('mail'));
+    });
+    await scene.open([parent, ship]).start(parent, 'p');
+    await scene.clock.run(6000);
+    expect(scene.log).toEqual(['mail']);
+  });
+
   it('aborts its running children first, and then compensates in reverse order', async () => {
     const { scene, done, order, sagas } = setup();
     const coordinator = scene.open(sagas);
@@ -185,6 +274,67 @@ describe('a parent saga', () => {
     const parent = saga('parent', (step) => step.child('pay', child, undefined, { undo }), { timeoutMs: 5000 });
     await expect(scene.settle(scene.open([parent, child]).run(parent, 'p'))).rejects.toThrow('5000 ms');
     expect([undo.mock.calls, scene.problems]).toEqual([[['receipt', expect.anything()]], []]);
+  });
+
+  it('aborts a child that loops past its pivot, and more children than one batch', async () => {
+    const scene = new Scene();
+    const loop = saga('loop', async (step) => {
+      await step('pay', () => {}, { pivot: true });
+      return step.sleep('next', 5000).then(() => step.continueAsNew(undefined));
+    });
+    const parent = saga('parent', (step) => Promise.all(Array.from({ length: 51 }, () => step.child('loop', loop))));
+    const sagas = scene.open([parent, loop]);
+    await sagas.start(parent, 'p');
+    await scene.clock.run(3000);
+    await sagas.operator.abort('p');
+    await scene.clock.run(1500);
+    expect((await scene.store.get('p/loop ~51'))?.steps.map(({ name }) => name)).toContain(ABORT);
+    await scene.clock.run(3000);
+    expect([await openCount(scene), scene.problems]).toEqual([0, []]);
+  });
+
+  it('stores its abort before it waits for a child, and undoes one that has committed unnoticed', async () => {
+    const { scene, ship } = setup();
+    const undo = vi.fn();
+    const parent = saga('parent', (step) => {
+      const late = () => new Promise<void>((resolve) => scene.clock.after(2000, resolve)).then(refuse);
+      return Promise.all([step.child('ship', ship, 'a'), step('pay', late)]);
+    });
+    const undoing = saga('undoing', (step) => step.child('ship', ship, 'a', { undo }));
+    const sagas = scene.open([parent, undoing], SLOW);
+    await Promise.all([sagas.start(parent, 'p'), sagas.start(undoing, 'u')]);
+    await scene.clock.run(3000);
+    expect((await scene.store.get('p'))?.state).toBe('aborting');
+    await scene.store.update('u/ship', 1, { state: 'committed', output: '{"value":"by an older release"}' });
+    await sagas.operator.abort('u');
+    await scene.clock.run(HOUR + 2 * MINUTE);
+    expect(undo.mock.calls).toEqual([['by an older release', expect.anything()]]);
+    expect(scene.problems.join()).not.toContain('cannot be aborted');
+  });
+
+  it('aborts a child that it has only just started', async () => {
+    const { scene, ship } = setup();
+    const parent = saga('parent', (step) => Promise.all([step.child('ship', ship, 'slow'), step('pay', refuse)]));
+    await expect(scene.settle(scene.open([parent, ship]).run(parent, 'p'), 3000)).rejects.toThrow('no stock');
+    expect([(await scene.store.get('p/ship'))?.state, await openCount(scene)]).toEqual(['aborted', 0]);
+  });
+
+  it('rolls back its held steps without waiting for its children or for a failing `undo`', async () => {
+    const { scene, ship } = setup();
+    const held = { run: () => {}, confirm: () => {}, cancel: scene.logAction('rollback') };
+    voters.set(held.confirm, { vote: async () => {}, withdraw: () => {} });
+    const waiting = saga('waiting', async (step) => {
+      await step('held', held);
+      await Promise.all([step.child('ship', ship, 'a'), step('pay', refuse)]);
+    });
+    const failing = saga('failing', async (step) => {
+      await step('held', held);
+      await step('mail', () => {}, { undo: () => Promise.reject(new Error('down')) }).then(refuse);
+    });
+    const sagas = scene.open([waiting, failing]);
+    await Promise.all([sagas.start(waiting, 'w'), sagas.start(failing, 'f')]);
+    await scene.clock.run(3000);
+    expect([scene.log, await openCount(scene)]).toEqual([['rollback', 'rollback'], 3]);
   });
 
   it('keeps a child whose creation is delayed beyond the abort from running', async () => {
