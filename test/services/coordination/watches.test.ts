@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { deferred, onAbort } from '../../../src/base/waiting/index.js';
 import { createStore, unavailableError, type WatchEvent } from '../../../src/entries/coordination.js';
+import { OwnWrites } from '../../../src/services/coordination/own-writes.js';
 import { WatchRecorder } from '../../../src/tools/testing/conformance/store-fixture.js';
 import { Owners } from './owners.js';
 
@@ -100,6 +101,15 @@ describe('a watch on an engine whose next poll never comes', () => {
     await store.put('b', '');
     expect(await seen()).toEqual(['put a/1 1', 'put a/2 2', 'delete a/1 3']);
     expect(listings.count).toBe(5); // also the first listing, and the one with which `enqueue` finds its predecessor
+  });
+
+  it('is told of no writes after it has ended', async () => {
+    const { store } = await start();
+    for await (const _ of store.watch('b/')) break;
+    const add = vi.spyOn(OwnWrites.prototype, 'add');
+    onTestFinished(() => add.mockRestore());
+    await store.put('b/1', '');
+    expect(add).toHaveBeenCalledTimes(1); // by the watch that is still open
   });
 
   it.each(['put', 'delete'] as const)('sees a %s that overtakes a listing', async (call) => {

@@ -79,14 +79,12 @@ export function transactionCases(here: DatabaseFixture): void {
     const completionStates = engine.completionStates!.bind(engine);
     const worker = queue.work(async (job) => {
       await transact((query) => complete(job, query).then(() => Promise.reject(new Error('no')))).catch(() => {});
-      const committed = deferred();
       vi.spyOn(engine, 'completionStates').mockImplementationOnce(async (...call) => {
         const states = await completionStates(...call);
-        await transact((query) => complete(job, query)).then(committed.resolve);
+        await transact((query) => complete(job, query));
         return states;
       });
-      job.progress('sends a renewal');
-      await committed.promise;
+      await job.checkpoint('sends a renewal');
       return '';
     });
     await queue.result((await queue.add('')).id);
@@ -118,6 +116,35 @@ export function transactionCases(here: DatabaseFixture): void {
     expect(await written()).toEqual([]);
   });
 
+  it.each([
+    ['is not the latest', 'lease-lost'],
+    ['has timed out', 'timeout'],
+    ['has lost its job unawares', 'lease-lost'],
+  ])('refuses to complete an attempt that %s', async (change, code) => {
+    const { queue, transact } = await setUp({ maxAttempts: 1, ...(code === 'timeout' && { timeoutMs: 1 }) });
+    const refusal = deferred<unknown>();
+    const worker = queue.work(async ({ id, token, signal }) => {
+      if (change === 'has timed out') await until(async () => signal.aborted);
+      const attempt = { id, token: token - Number(change === 'is not the latest') };
+      await transact(async (query) => {
+        if (change.endsWith('unawares')) await query(`DELETE FROM quorate_jobs_jobs WHERE path = '${queue.name}/a'`);
+        refusal.resolve(await queue.complete(attempt, { query }).catch((error: unknown) => error));
+      });
+      throw new Error('refused');
+    });
+    await queue.add('', { id: 'a' });
+    expect(await refusal.promise).toMatchObject({ code });
+    await worker.close();
+    expect(worker.status().done).toBe(0);
+  });
+
+  it('keeps the id of a done job taken until its short `maxAgeMs` is over', async () => {
+    const { queue, transact } = await setUp({ keep: { done: { maxAgeMs: 59_000, maxCount: 10 } } });
+    queue.work(() => '');
+    await queue.result((await queue.add('', { id: 'a' })).id);
+    expect(await transact((query) => queue.add('', { id: 'a', query }))).toMatchObject({ isNew: false });
+  });
+
   it('starts the next job of the key and the parent after a completion, with a wrapped query', async () => {
     const { queue, transact, complete } = await setUp({ maxJobs: 3 });
     const started: string[] = [];
@@ -139,7 +166,9 @@ export function transactionCases(here: DatabaseFixture): void {
 
   it('lets a handler complete its job and add the same id again, if no done jobs are kept', async () => {
     const { queue, errors, transact, complete, written } = await setUp({ keep: { done: { maxCount: 0 } } });
+    const tokens: number[] = [];
     const worker = queue.work(async (job) => {
+      tokens.push(job.token);
       await transact(async (query) => {
         await complete(job, query);
         if (job.input === 'first') await queue.add('second', { id: job.id, query });
@@ -149,6 +178,7 @@ export function transactionCases(here: DatabaseFixture): void {
     await queue.add('first', { id: 'a' });
     await until(async () => worker.status().done + worker.status().lost === 2);
     expect([await written(), errors]).toEqual([[1, 1], []]);
+    expect(tokens[1]).toBeGreaterThan(tokens[0]!);
   });
 
   it.runIf(isServer)('serves other jobs while a completion is not yet committed', async () => {
