@@ -10,13 +10,12 @@ import { MockAmqp } from '../../services/transaction/rabbitmq/mock-amqp.js';
 import { nextTurn } from '../../support/next-turn.js';
 import type { OrderedRows } from './order.js';
 
-/** Aborts a saga that has one step for each error, whose compensation throws it. Returns the stored saga. */
-async function afterFailedCompensations(errors: readonly Error[]) {
+/** Commits a saga that has one step for each error, whose confirmation throws it. Returns the stored saga. */
+async function afterFailedConfirmations(errors: readonly Error[]) {
   const scene = new Scene();
   const order = saga('order', async (step: Step) => {
     for (const [at, error] of errors.entries())
-      await step(`step ${at}`, () => {}, { undo: () => Promise.reject(error) });
-    throw new FinalError('out of stock');
+      await step(`step ${at}`, { run() {}, confirm: () => Promise.reject(error), cancel() {} });
   });
   await scene.open([order], { onError() {} }).start(order, 't');
   await scene.clock.run(5000);
@@ -27,13 +26,13 @@ const retryIn = (delayMs: number) => new RetryLaterError({ delayMs });
 
 export default {
   transaction: {
-    async 'a saga waits for the longer of the delays that two compensations ask for'(inOrder) {
-      const { dueInMs } = await afterFailedCompensations(inOrder(retryIn(600_000), retryIn(60_000)));
+    async 'a saga waits for the longer of the delays that two confirmations ask for'(inOrder) {
+      const { dueInMs } = await afterFailedConfirmations(inOrder(retryIn(600_000), retryIn(60_000)));
       expect(dueInMs).toBeCloseTo(595_000, -4);
     },
 
-    async 'a saga needs attention at once if one compensation fails permanently and another temporarily'(inOrder) {
-      const { problem } = await afterFailedCompensations(
+    async 'a saga needs attention at once if one confirmation fails permanently and another temporarily'(inOrder) {
+      const { problem } = await afterFailedConfirmations(
         inOrder<Error>(new FinalError('no such card'), retryIn(60_000)),
       );
       expect(problem).toContain('no such card');
