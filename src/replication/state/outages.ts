@@ -1,46 +1,44 @@
-import type { Timetable } from './collections/timetable.js';
-
 /** A timer that the primary begins this late, after no update for as long, was delayed by an outage. In milliseconds. */
 const OUTAGE_MS = 500;
 
-/** How many outages are remembered while the primary has not caught up. */
-const MAX_OUTAGES = 16;
+/** A member that applies an update this late, or gets none for as long amid due timers, has had an outage too. */
+const STALL_MS = 2000;
 
 /**
- * The periods of log time in which no primary ran timers. They distinguish timers that an outage has delayed from timers
- * that only queue behind others. Each member derives them from the updates that it applies; snapshots do not store them.
+ * Distinguishes timers that an outage has delayed from timers that only queue behind others. Each member derives this
+ * from the updates that it applies; snapshots do not store it.
  */
 export class Outages {
-  #periods: { readonly from: number; readonly to: number }[] = [];
+  /** Pending timers that were due before this log time have been delayed by an outage. */
+  #endedAt = -Infinity;
   #lastEpoch = -1;
   #lastAppliedAt = -Infinity;
 
   /**
-   * Records an update that advanced the log time from `previousTime` to `time`. The log time also jumps after a backlog
-   * of timers, but then the same primary has kept committing.
+   * Records an update that advanced the log time from `previousTime` to `time`. The log time stands still during a
+   * backlog of timers, and jumps after it, but then the same primary has kept committing.
    */
   applied(epoch: number, previousTime: number, time: number, now: number): void {
     const to = time - OUTAGE_MS;
-    if (to > previousTime && (epoch !== this.#lastEpoch || to > this.#lastAppliedAt)) this.add(previousTime + 1, to);
+    if (to > previousTime && (epoch !== this.#lastEpoch || to > this.#lastAppliedAt)) this.add(to);
+    const expectedAt = time === previousTime ? this.#lastAppliedAt : time;
+    if (now - expectedAt > STALL_MS) this.add(now - OUTAGE_MS);
     this.#lastEpoch = epoch;
     this.#lastAppliedAt = now;
   }
 
-  /** Records that the timers due at or after `from`, and before `to`, were delayed. */
-  add(from: number, to: number): void {
-    if (this.#periods.push({ from, to }) > MAX_OUTAGES) this.#periods.shift();
+  /** Records that the timers due before `endedAt` were delayed. */
+  add(endedAt: number): void {
+    this.#endedAt = Math.max(this.#endedAt, endedAt);
   }
 
-  /** Call it when all due timers have run. */
-  clear(): void {
-    if (this.#periods.length > 0) this.#periods = [];
+  /** Call it when all timers due by `time` have run. */
+  caughtUp(time: number): void {
+    if (time >= this.#endedAt) this.#endedAt = -Infinity;
   }
 
-  /** Whether a timer that an outage has delayed is still pending, and was due by `cutoff`. */
-  hasDelayedCall(timetable: Pick<Timetable, 'firstCallFrom'>, cutoff: number): boolean {
-    return this.#periods.some(({ from, to }) => {
-      const dueAt = timetable.firstCallFrom(from)?.[0] ?? Infinity;
-      return dueAt < to && dueAt <= cutoff;
-    });
+  /** Whether an outage has delayed the first timer of a backlog. */
+  hasDelayed(dueAt: number, now: number): boolean {
+    return dueAt < this.#endedAt || now - this.#lastAppliedAt > STALL_MS;
   }
 }

@@ -23,10 +23,11 @@ export function isOverdue({ contents, time }: CollectionMachine, graceMs: number
   contents.showCommitted();
   const { next, nextCall } = contents.store.scheduler;
   if (next === undefined) return false;
-  const cutoff = Math.min(time.read() - graceMs, limit);
+  const now = time.read();
+  const cutoff = Math.min(now - graceMs, limit);
   // Element 0 is the due time. An expired entry is hidden once the committed time passes it, but a timer has to run.
   const isRunningCalls = nextCall !== undefined && nextCall[0] <= contents.time;
-  if (isRunningCalls) return contents.outages.hasDelayedCall(contents.store.scheduler, cutoff);
+  if (isRunningCalls) return nextCall[0] <= cutoff && contents.outages.hasDelayed(nextCall[0], now);
   return next[0] <= cutoff && contents.time < cutoff;
 }
 

@@ -76,11 +76,6 @@ export class StateScheduler {
     return this.#timetable.firstCall;
   }
 
-  /** The next scheduled call at or after a time. */
-  firstCallFrom(time: number): ExpirySlot | undefined {
-    return this.#timetable.firstCallFrom(time);
-  }
-
   /** The number of pending expiries and scheduled calls. */
   get size(): number {
     return this.#timetable.size;

@@ -8,7 +8,7 @@ it.each([
   ['a timer that a later commit has not run yet', 1000, true, true],
 ])('`isOverdue` decides whether queries wait for %s', (_case, committedAt, isTimer, expected) => {
   const next = [400, 0, 0];
-  const scheduler = { next, nextCall: isTimer ? next : undefined, firstCallFrom: () => next };
+  const scheduler = { next, nextCall: isTimer ? next : undefined };
   const outages = new Outages();
   outages.applied(1, 0, committedAt, 1000);
   const contents = { showCommitted() {}, time: committedAt, outages, store: { scheduler } };
@@ -22,7 +22,23 @@ it.each([
   ['fell due before a restart that has just replayed the log', { epoch: 2, time: 9000, lastAppliedAt: 8990 }, true],
 ])('`Outages` decides whether an outage has delayed a timer that %s', (_case, update, expected) => {
   const outages = new Outages();
-  outages.applied(1, 1000, 1000, update.lastAppliedAt);
+  for (let now = 1000; now <= update.lastAppliedAt; now += 10) outages.applied(1, 1000, 1000, now);
   outages.applied(update.epoch, 1000, update.time, update.time);
-  expect(outages.hasDelayedCall({ firstCallFrom: () => [5000, 0, 0] }, 20_000)).toBe(expected);
+  expect(outages.hasDelayed(5000, update.time)).toBe(expected);
+});
+
+it('`Outages` notices a pause of the primary amid due timers, while it lasts and afterwards', () => {
+  const outages = new Outages();
+  outages.applied(1, 1000, 5000, 5000);
+  outages.applied(1, 5000, 5000, 5100);
+  expect([5200, 9000].map((now) => outages.hasDelayed(5000, now))).toEqual([false, true]);
+  outages.applied(1, 5000, 5000, 9000);
+  outages.caughtUp(5000);
+  expect(outages.hasDelayed(7000, 9000)).toBe(true);
+});
+
+it('`Outages` counts a backlog that a restarted member replays as delayed', () => {
+  const outages = new Outages();
+  outages.applied(1, 1000, 5000, 60_000);
+  expect(outages.hasDelayed(5000, 60_000)).toBe(true);
 });

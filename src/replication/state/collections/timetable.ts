@@ -27,12 +27,6 @@ export class Timetable extends KeyOrderedMap<ExpirySlot, EntryRef> {
     return this.#calls.firstKey;
   }
 
-  /** The slot of the earliest scheduled call at or after a time. */
-  firstCallFrom(time: number): ExpirySlot | undefined {
-    const [first] = this.#calls.entries({ from: [time, 0, 0] });
-    return first?.[0];
-  }
-
   /** How many entries of a map expire at each time. */
   countsOf(name: string, kind: string): TimeCounts {
     const id = `${kind} ${name}`;

@@ -101,8 +101,8 @@ export class UpdateLog {
     contents.time = time;
     // The primary runs client commands only after all due timers, so an update with commands shows that no timer was
     // due at `time`. A migration counts as an outage, because timers may have been waiting for it.
-    if (commands.length > 0) contents.outages.clear();
-    else if (version !== contents.chain!.version) contents.outages.add(Number.MIN_SAFE_INTEGER, time);
+    if (commands.length > 0) contents.outages.caughtUp(time);
+    else if (version !== contents.chain!.version) contents.outages.add(time);
     contents.chain!.version = version;
     if (!isLast) return;
     // The log now switches back to calls. Enable batches, or commands would be numbered by their log index, which may
