@@ -12,7 +12,7 @@ export interface CodecLimits {
   readonly maxValues: number;
 }
 
-const NO_BYTES = new Uint8Array(0);
+const NO_BYTES = /* @__PURE__ */ new Uint8Array(0);
 
 /**
  * Decodes untrusted MessagePack. It rejects lengths that exceed the input before it allocates anything, and enforces

@@ -6,7 +6,7 @@ import { NotEncodableError } from './encode-error.js';
 import { encodeKeepingSurrogates } from './utf8.js';
 
 /** A buffer larger than this is released after use, so that one huge value does not pin memory permanently. */
-const MAX_RETAINED_BYTES = 4 << 20;
+const MAX_RETAINED_BYTES = 4_194_304;
 
 const INITIAL_BYTES = 2048;
 

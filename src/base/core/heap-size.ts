@@ -1,12 +1,12 @@
 /** Derives the size and the use of V8's old generation from the figures that Node.js reports. */
 
-const MIB = 1024 ** 2;
+const MIB = 1_048_576;
 
 /**
  * The heap limit includes the young generation, which holds no long-lived data: 48 MiB in Node.js 20, and up to 192 MiB
  * in later versions.
  */
-const YOUNG_BYTES = 192 * MIB;
+const YOUNG_MIB = 192;
 
 /** The settings that determine the heap size of a process. */
 export interface HeapSettings {
@@ -28,7 +28,8 @@ export function oldSpaceBytes({ limitBytes, flags, workerMb }: HeapSettings): nu
   const flag = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
   const configuredMb = flag === undefined ? workerMb : Number(flag);
   // When V8 picks the sizes, a small heap gets a smaller young generation.
-  const oldBytes = configuredMb === undefined ? limitBytes - Math.min(YOUNG_BYTES, limitBytes / 4) : configuredMb * MIB;
+  const oldBytes =
+    configuredMb === undefined ? limitBytes - Math.min(YOUNG_MIB * MIB, limitBytes / 4) : configuredMb * MIB;
   return Math.min(oldBytes, limitBytes);
 }
 

@@ -7,7 +7,7 @@ import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
 
 // A scratch stack, reused by all evaluations to avoid allocation. A Float64Array would be slower overall: V8 boxes the
 // integers read from it as doubles, and the boxed values would spread into log entries and messages.
-const values = Array.from({ length: MAX_QUORUM_PARTS }, () => 0);
+const values = /* @__PURE__ */ Array.from({ length: MAX_QUORUM_PARTS }, () => 0);
 const weights = /* @__PURE__ */ values.slice();
 
 /**

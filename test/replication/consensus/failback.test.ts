@@ -60,23 +60,6 @@ describe.each<[string, Open<AnyNode, RaftNodeOptions<string>>]>([
   });
 });
 
-it('a preferred member that is still applying its log refuses a leader that cannot see that', async () => {
-  const cluster = await startLogCluster<RaftNode<string>, RaftNodeOptions<string>>(
-    (options) => RaftNode.open(options),
-    {},
-  );
-  await cluster.leader();
-  await cluster.stop('b');
-  const other = await cluster.leader();
-  await write(cluster, other, 'one');
-  const replay = deferred();
-  (await cluster.start('b', { failback: { to: 'b' } })).notebook.beforeApply = () => replay.promise;
-  await cluster.run(100);
-  await expect(cluster.settled(other.node.transferLeadership('b'))).rejects.toMatchObject({ code: 'transfer-timeout' });
-  replay.resolve();
-  expect(await cluster.settled(other.node.transferLeadership('b'))).toBe('b');
-});
-
 type Status = ReturnType<Parameters<typeof runFailback>[0]['status']>;
 type Script = (now: number) => Partial<Omit<Status, 'id'> & Omit<FollowerStatus, 'id'>>;
 

@@ -5,7 +5,6 @@ import { reachedIn, voterIdsIn } from './configuration.js';
 import type { Server } from './context.js';
 import { diskStalled } from './durability.js';
 import { lastTerm } from './log.js';
-import type { TimeoutNow } from './messages.js';
 import { isVoter, mayCampaign, memberIds, voterIds } from './roles.js';
 import { configurationBefore, configurationIndex, currentConfiguration, type LeaderLogState } from './state.js';
 
@@ -39,10 +38,8 @@ export function leadIfAlone(server: Server): void {
 }
 
 /** Leadership transfer: starts an election at once, although the other servers still hear from the leader. */
-export function handleTimeoutNow(server: Server, from: NodeId, { checksApplied }: TimeoutNow): void {
-  const { state, options } = server;
-  // An older leader fails back even to a member that is still applying its log. The leader repeats this message.
-  if (state.failbackTo === options.id && checksApplied !== true && state.lastApplied < state.commitIndex) return;
+export function handleTimeoutNow(server: Server, from: NodeId): void {
+  const { state } = server;
   if (state.role === 'leader' || !isVoter(server) || diskStalled(server) || state.install !== null) return;
   if (state.leader === from || state.leader === null) server.protocol.campaign(server, true);
 }

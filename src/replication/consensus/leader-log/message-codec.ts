@@ -32,7 +32,8 @@ export function leaderLogCodec(): Codec {
 
 function writeMessage(writer: ByteWriter, message: LeaderLogMessage): boolean {
   if (message.type === 'appendEntries') writeAppend(writer, message);
-  else if (message.type === 'appendEntriesReply' && !('appliedIndex' in message)) writeReply(writer, message);
+  else if (message.type === 'appendEntriesReply' && (!message.success || message.appliedIndex === undefined))
+    writeReply(writer, message);
   else return false;
   return true;
 }

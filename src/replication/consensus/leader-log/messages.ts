@@ -51,7 +51,7 @@ export interface AppendAccepted {
   readonly matchIndex: number;
   readonly round: number;
   /** The last applied index. Only the preferred member of a failback sends it, in replies to heartbeats. @internal */
-  readonly appliedIndex?: number;
+  readonly appliedIndex?: number | undefined;
 }
 
 /**
@@ -106,8 +106,6 @@ export interface InstallSnapshotReply {
 export interface TimeoutNow {
   readonly type: 'timeoutNow';
   readonly term: number;
-  /** Set if the sender's failback waits for the `appliedIndex` of replies. Versions up to 1.0 do not. @internal */
-  readonly checksApplied?: true;
 }
 
 /**

@@ -53,7 +53,6 @@ export function parseLogMessage<ProtocolMessage extends { readonly type: string 
   if (raw.type === 'appendEntriesReply') return parseAppendEntriesReply(raw);
   const message = parseKind<InfrequentMessage>(value, PARSERS);
   if (message?.type === 'installSnapshotReply' && raw.pipelined === true) return { ...message, pipelined: true };
-  if (message?.type === 'timeoutNow' && raw.checksApplied === true) return { ...message, checksApplied: true };
   if (message?.type !== 'installSnapshot') return message ?? parseKind<ProtocolMessage>(value, protocolParsers);
   return message.lastIncludedIndex > 0 && message.lastIncludedTerm <= message.term ? message : undefined;
 }
@@ -69,13 +68,11 @@ function parseAppendEntries(raw: RawObject): AppendEntries | undefined {
 }
 
 function parseAppendEntriesReply(raw: RawObject): AppendEntriesReply | undefined {
-  const { success, term, matchIndex, round, appliedIndex, prevLogIndex, conflictTerm, conflictIndex } = raw;
+  const { success, term, matchIndex, round, prevLogIndex, conflictTerm, conflictIndex } = raw;
   if (!isCount(term) || !isCount(round)) return undefined;
   const type = 'appendEntriesReply';
-  if (success === true && isCount(matchIndex)) {
-    const accepted = { type, success, term, matchIndex, round } as const;
-    return isCount(appliedIndex) ? { ...accepted, appliedIndex } : accepted;
-  }
+  if (success === true && isCount(matchIndex))
+    return { type, success, term, matchIndex, round, appliedIndex: count(raw.appliedIndex) };
   if (success !== false || !isCount(prevLogIndex) || !isCount(conflictTerm) || !isCount(conflictIndex))
     return undefined;
   return { type, success, term, prevLogIndex, conflictTerm, conflictIndex, round };

@@ -215,7 +215,7 @@ export function handleAppendEntriesReply(server: Server, peer: PeerState, messag
   if (message.round > peer.round) {
     handleMissedHeartbeats(server, peer, message.round - peer.round - 1);
     peer.round = message.round;
-    if (message.success && peer.id === server.state.failbackTo) peer.appliedIndex = message.appliedIndex ?? Infinity;
+    if (message.success) peer.appliedIndex = message.appliedIndex;
     server.turn.readsChanged = true;
   }
   if (message.success) handleAccepted(server, peer, message);

@@ -104,7 +104,7 @@ function receiveInTerm(server: Server, from: NodeId, message: TermMessage): void
       if (state.role !== 'leader') handleInstallSnapshot(server, from, message);
       return;
     case 'timeoutNow':
-      return handleTimeoutNow(server, from, message);
+      return handleTimeoutNow(server, from);
     case 'readIndexReply':
       return reads.handleReply(server, from, message);
     default: {

@@ -111,7 +111,7 @@ export interface PeerState {
   /** The highest index known to be replicated on the follower (figure 2, `matchIndex[]`). */
   matchIndex: number;
   /** The last index that the follower has applied, if it reports that: see `failbackTo`. @internal */
-  appliedIndex?: number;
+  appliedIndex?: number | undefined;
   /**
    * How the leader sends entries. `probe`: one append at a time, until it finds where the logs match. `replicate`:
    * without waiting for answers. `snapshot`: as a snapshot, because the follower needs entries that are gone.
@@ -236,7 +236,7 @@ export interface PendingTransfer {
   readonly to: NodeId;
 }
 
-const EMPTY_CONFIGURATION: Configuration = configurationOf([]);
+const EMPTY_CONFIGURATION: Configuration = /* @__PURE__ */ configurationOf([]);
 
 /** The current configuration; empty until the first configuration is known. */
 export function currentConfiguration(state: LeaderLogState): Configuration {

@@ -45,11 +45,7 @@ export function advanceTransfer(server: Server, { to }: PendingTransfer): void {
   const peer = peerOf(server, to);
   if (peer === undefined || peer.matchIndex < state.log.lastIndex || !canTakeOver(server, peer.id)) return;
   state.leaseRevoked = true; // the successor may now be elected at any time, even long after the transfer timed out
-  send(server, peer.id, {
-    type: 'timeoutNow',
-    term: state.currentTerm,
-    ...(to === state.failbackTo && { checksApplied: true }),
-  });
+  send(server, peer.id, { type: 'timeoutNow', term: state.currentTerm });
 }
 
 /** Former leaders: reports the outcome of the transfer to the host, once a new leader is known. */
