@@ -211,7 +211,7 @@ export const ACCEPTED: readonly Accepted[] = [
       {
         file: 'replication/state/overdue.test.ts',
         name: '`isOverdue` decides whether queries wait for a timer that a later commit has not run yet',
-        failsWith: "reading 'hasDelayedCall'",
+        failsWith: "reading 'hasDelayed'",
       },
     ],
   },
