@@ -5,6 +5,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     AsyncPrimaryBackupNode.ready BalancedFetch.ready Cache.fetch ChannelDriver.taken ClusterCalls.clusterStatus
     Collection.loaded CommitNode.outcome CommitOperator.report CoordinationStore.get CoordinationStore.list
     CoordinationStore.previous CoordinationStore.untilGone Coordinator.result DnsEndpoints.next
+    Election.leader
     EncryptedJournal.keysInUse EncryptedJournal.read EncryptedJournal.readCheckpoint ExpressRateLimitStore.get
     FileJournal.read FileJournal.readCheckpoint Fleet.status FleetCache.fetch FleetCache.ready
     GossipTransport.identify Group.deadLetters Group.status Group.untilCaughtUp Group.waitFor GroupMember.ready
@@ -74,7 +75,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     SqlRateLimiter.createTable SqlStore.createTables SqlStreams.createTables TransactionTable.createTables
     XaBranches.createTable`,
   "runs statements in the caller's transaction, which decides their effect": `
-    BranchFence.enter DeliveryIn.query Inbox.enter Notifications.add Outbox.add delivery.query`,
+    BranchFence.enter DeliveryIn.query Inbox.enter Notifications.add Outbox.add Queue.complete delivery.query`,
   'one database transaction or statement, like the rows of `Database` and `Outbox`': `
     BranchFence.settle DecisionTable.restore HalfMessages.discard HalfMessages.submit Inbox.clean Notifications.clean
     Notifications.drop Notifications.retry ReplicaRouter.write TransactionTable.claim TransactionTable.clean
@@ -86,7 +87,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
   'runs until it is stopped; the tests of signals cover the calls that it interrupts': `
     Election.run LeaseElection.run Projection.run Tasks.work backUpRegularly followEndpoints`,
   'a step of a saga, whose errors go to the coordinator; see the rows of `Coordinator.run`': `
-    Branch.run RecallingBranch.recall SagaStep.event SagaStep.sleep VersionedStep.continueAsNew
+    Branch.run ParentStep.child RecallingBranch.recall SagaStep.event SagaStep.sleep VersionedStep.continueAsNew
     WorkflowStep.closeInbox WorkflowStep.select`,
   'does not reject because of its server: it falls back, or repeats the request in the background': `
     ExpressRateLimitStore.decrement ExpressRateLimitStore.increment ExpressRateLimitStore.resetKey FleetCache.clear

@@ -221,6 +221,7 @@ export default {
             (store) => new c.Election(store, 'a').campaign(),
             (store, options) => new c.Election(store, 'a').campaign(options),
           ),
+          leader: unanswered((store, options) => new c.Election(store, 'a').leader(options)),
         },
         fails: loseSession((store, options) => new c.Election(store, 'a', options).campaign()),
       },

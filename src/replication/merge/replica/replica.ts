@@ -51,7 +51,8 @@ import { isFreshRecord, encodeRecords, replayInto } from './records.js';
 /** The events of a {@link MergeReplica}, with the arguments of their listeners. */
 export interface MergeReplicaEvents {
   /** Another replica changed values. The argument names them. */
-  change: [change: MergeChange];
+  // Compatibility: `& void` keeps the `resolve` of a `Promise<void>` a valid listener.
+  change: [change: MergeChange & void];
   /**
    * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without the values in
    * that transfer; or a change is too large for the transport.
