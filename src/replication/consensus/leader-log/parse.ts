@@ -68,11 +68,13 @@ function parseAppendEntries(raw: RawObject): AppendEntries | undefined {
 }
 
 function parseAppendEntriesReply(raw: RawObject): AppendEntriesReply | undefined {
-  const { success, term, matchIndex, round, prevLogIndex, conflictTerm, conflictIndex } = raw;
+  const { success, term, matchIndex, round, appliedIndex, prevLogIndex, conflictTerm, conflictIndex } = raw;
   if (!isCount(term) || !isCount(round)) return undefined;
   const type = 'appendEntriesReply';
-  if (success === true && isCount(matchIndex))
-    return { type, success, term, matchIndex, round, appliedIndex: count(raw.appliedIndex) };
+  if (success === true && isCount(matchIndex)) {
+    const accepted = { type, success, term, matchIndex, round } as const;
+    return isCount(appliedIndex) ? { ...accepted, appliedIndex } : accepted;
+  }
   if (success !== false || !isCount(prevLogIndex) || !isCount(conflictTerm) || !isCount(conflictIndex))
     return undefined;
   return { type, success, term, prevLogIndex, conflictTerm, conflictIndex, round };

@@ -418,7 +418,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'changed':
         this.#checkClock?.(); // a remote write may have lost to a local write with a wrong timestamp
         this.#listeners.notify();
-        callListeners(() => this.emit('change', changeOf(this.#options.shape, output.entries!)));
+        callListeners(() => this.emit('change', changeOf(this.#options.shape, output.entries!) as MergeChange & void));
     }
   }
 
