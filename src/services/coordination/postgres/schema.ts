@@ -109,12 +109,16 @@ function tablesSql(schema: string): string {
 function revisionFunctions(schema: string): string {
   return `
   CREATE OR REPLACE FUNCTION "${schema}".next_revision(VARIADIC changed text[]) RETURNS bigint LANGUAGE plpgsql AS $$
-  DECLARE latest bigint;
+  DECLARE
+    latest bigint;
+    key text;
+    sent text;
   BEGIN
     UPDATE "${schema}".store SET revision = revision + 1 WHERE revision = (${newestSql(schema)})
       RETURNING revision INTO STRICT latest;
-    PERFORM pg_notify('${schema}', latest || ' ' || key) FROM unnest(changed) AS key;
-    PERFORM pg_notify('${schema}', (latest - 1) || '>' || latest);
+    -- Unlike PERFORM, an assignment runs without starting the executor.
+    FOREACH key IN ARRAY changed LOOP sent := pg_notify('${schema}', latest || ' ' || key); END LOOP;
+    sent := pg_notify('${schema}', (latest - 1) || '>' || latest);
     RETURN latest;
   END $$;
 
@@ -126,6 +130,7 @@ function revisionFunctions(schema: string): string {
   BEGIN
     PERFORM FROM "${schema}".store ORDER BY revision DESC LIMIT 1 FOR UPDATE;
     moment := clock_timestamp();
+    IF ended IS NULL AND NOT EXISTS (SELECT FROM "${schema}".sessions WHERE ends_at <= moment) THEN RETURN; END IF;
     WITH gone AS (DELETE FROM "${schema}".sessions WHERE ends_at <= moment OR id = ended RETURNING id),
       of_gone AS (DELETE FROM "${schema}".entries USING gone WHERE session = gone.id RETURNING key)
       SELECT array_agg(key) INTO deleted FROM of_gone;
