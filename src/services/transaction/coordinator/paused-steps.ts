@@ -65,7 +65,7 @@ export class PausedSteps {
     return isDueSoon ? null : { type: 'retry-later', attempts: step.attempts, problem: step.problem! };
   }
 
-  /** Leaves the steps paused for good, as if the process had exited. */
+  /** Cancels the timers, so that no paused step continues. */
   close(): void {
     for (const { cancel } of this.#backoffs.values()) cancel();
   }

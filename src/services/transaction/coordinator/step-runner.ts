@@ -64,7 +64,6 @@ export interface StepRunnerHost extends CompensationHost {
 
 /** Runs the steps of a saga, with retries and timeouts. */
 export class StepRunner {
-  readonly children: Children;
   readonly #definition: AnySaga;
   readonly #ledger: SagaLedger;
   readonly #settings: CoordinatorSettings;
@@ -72,6 +71,7 @@ export class StepRunner {
   readonly #compensations: EarlyCompensations;
   /** Aborts when an event cancels the step. */
   readonly #cancellations = new Map<ExecutedStep, AbortSignal>();
+  #children: Children | undefined;
 
   constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings, host: StepRunnerHost) {
     this.#definition = definition;
@@ -79,11 +79,14 @@ export class StepRunner {
     this.#settings = settings;
     this.#host = host;
     this.#compensations = new EarlyCompensations(definition, ledger, settings, host);
-    this.children = new Children(ledger, settings, {
-      ...host,
-      begin: (step, beginRecord) => (this.#begin(step, beginRecord), ledger.flush()),
-      childEnding: (label) => host.waits.inbox.childEnding(label),
-    });
+  }
+
+  get children(): Children {
+    return (this.#children ??= new Children(this.#ledger, this.#settings, {
+      ...this.#host,
+      begin: (step, beginRecord) => (this.#begin(step, beginRecord), this.#ledger.flush()),
+      childEnding: (label) => this.#host.waits.inbox.childEnding(label),
+    }));
   }
 
   startCompensations(): void {
