@@ -13,8 +13,8 @@ import { leaseLost, type Job } from './run.js';
 /** Options of {@link Queue.cancel} and {@link Queue.remove}. */
 export interface ChangeJobsOptions extends CallOptions {
   /**
-   * The `query` of your own transaction, on an SQL engine. The jobs change if and only if it commits, and stay locked
-   * until it ends.
+   * The `query` of your own transaction, on an SQL engine. The jobs change when it commits, and stay locked until it
+   * ends.
    *
    * @defaultValue none
    */
@@ -23,7 +23,7 @@ export interface ChangeJobsOptions extends CallOptions {
 
 /** Options of {@link Queue.complete}. */
 export interface CompleteJobOptions<Result = unknown> extends CallOptions {
-  /** The `query` of your own transaction. The job is done if and only if it commits. */
+  /** The `query` of your own transaction. The job is done when it commits, and keeps running after a rollback. */
   readonly query: DriverQuery;
   /** The job's result, which is stored instead of the handler's return value. @defaultValue none */
   readonly result?: Result;
