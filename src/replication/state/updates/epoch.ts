@@ -18,8 +18,8 @@ import { SLOW_MS, type LostRuns, type SlowRun } from './lost-runs.js';
 import { UpdateWriter, type Update } from './update.js';
 
 /**
- * How many expired entries one update deletes. It may delete up to four times as many, so that entries written by the
- * same command disappear together.
+ * How many expired entries and timers one update handles; a query waits that long. It may delete up to four times as
+ * many entries, so that those written by the same command disappear together.
  */
 const EXPIRIES_PER_UPDATE = 128;
 
@@ -137,7 +137,7 @@ export class Epoch {
     let lastCommand: number | undefined;
     for (let count = -added; shouldContinue() && count < 4 * EXPIRIES_PER_UPDATE; count++) {
       const [, command] = scheduler.next!;
-      if (count >= EXPIRIES_PER_UPDATE && command !== lastCommand) break;
+      if (count >= EXPIRIES_PER_UPDATE && (command !== lastCommand || !this.isExpiryNext)) break;
       lastCommand = command;
       this.#runDueItem(scheduler.next!);
     }
