@@ -155,6 +155,12 @@ describe('a .env file', () => {
     expect(warnings[0]).not.toContain(text);
   });
 
+  it('warns of a # that directly follows an unquoted value, but not of a comment', async () => {
+    const { value, warnings } = await read(dotenv('A=pa#ss\nB=b # comment\nC="pa#ss"\nD= # comment'));
+    expect(value).toEqual({ a: 'pa', b: 'b', c: 'pa#ss', d: '' });
+    expect(warnings).toEqual([expect.stringContaining('.env:1: the # ends the value')]);
+  });
+
   it('rejects circular references and exponential expansion', async () => {
     await expect(read(dotenv('A=${B}\nB=${A}'))).rejects.toThrow('the settings are refused');
     const doubled = Array.from({ length: 60 }, (_, i) => `A${i + 1}=\${A${i}}\${A${i}}`).join('\n');

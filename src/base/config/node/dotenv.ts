@@ -13,6 +13,8 @@ export interface DotenvVariable {
   readonly line: number;
   /** Whether the value is in single quotes. */
   readonly isLiteral: boolean;
+  /** Whether an unquoted value ends at a `#` that follows it directly. A shell keeps that `#` and the rest. */
+  readonly endsAtHash: boolean;
 }
 
 /**
@@ -32,7 +34,8 @@ export function parseDotenv(text: string): DotenvVariable[] {
     const [start, name] = NAME.exec(remaining) ?? [];
     if (start === undefined || name === undefined) throw new LineError(line, 'a line is not of the form NAME=value');
     const { value, length } = parseValue(remaining.slice(start.length), line);
-    variables.push({ name, text: value, line, isLiteral: remaining[start.length] === "'" });
+    const endsAtHash = remaining.startsWith(`${start}${value}#`) && /\S$/.test(start + value);
+    variables.push({ name, text: value, line, isLiteral: remaining[start.length] === "'", endsAtHash });
     line += remaining.slice(0, start.length + length).split('\n').length - 1;
     remaining = remaining.slice(start.length + length);
   }
@@ -50,7 +53,8 @@ export function templateOf({ text, isLiteral }: DotenvVariable): string {
 }
 
 /** A warning for a value that Compose, dotenv and Node.js read differently. */
-export function ambiguityWarning({ text, isLiteral }: DotenvVariable): string | undefined {
+export function ambiguityWarning({ text, isLiteral, endsAtHash }: DotenvVariable): string | undefined {
+  if (endsAtHash) return 'the # ends the value; put the value in quotes to keep it, or a space before a comment';
   if (isLiteral)
     return /\$\$\{|\$\{.+\}/.test(text)
       ? 'single quotes keep ${ as it is; use double quotes, with ${NAME} for a reference or $${ for the text ${'
