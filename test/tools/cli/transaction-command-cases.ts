@@ -45,6 +45,11 @@ export function transactionCommandCases(fixture: DatabaseFixture): void {
     expect(rows[5]!.slice(0, 3)).toEqual(['transfer', '2', '1']);
   });
 
+  it('escapes the control characters of an id, and keeps its spaces', async () => {
+    await store.create({ id: 'a  b\n\u202e', name: 'transfer', input: '{}', dueInMs: 3_600_000 });
+    expect((await call()).out).toContain('a  b\\n\\u202e');
+  });
+
   it('lists only stuck transactions with --stuck --json', async () => {
     const { out } = await call('--stuck', '--json');
     expect(linesOf(out)).toMatchObject([

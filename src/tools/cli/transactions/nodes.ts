@@ -100,12 +100,19 @@ function reportsText({ reportsByNode, errorsByNode }: Reports): string {
     for (const { transaction, role, waitsFor } of report.waiting)
       waiting.push([transaction, node, role, waitsFor.join(', ')]);
     for (const { transaction, decision, attempts, reason } of report.stuck)
-      stuck.push([transaction, node, decision, String(attempts), reason]);
+      stuck.push([transaction, node, decision, String(attempts), oneLine(reason)]);
     for (const { transaction, settled: manualDecision, decided, at, reason } of report.settlements)
-      settledRows.push([transaction, node, manualDecision, decided ?? 'not known', new Date(at).toISOString(), reason]);
+      settledRows.push([
+        transaction,
+        node,
+        manualDecision,
+        decided ?? 'not known',
+        new Date(at).toISOString(),
+        oneLine(reason),
+      ]);
   }
   const section = (head: readonly string[], rows: readonly string[][]): string[] =>
-    rows.length === 0 ? [] : [table([[...head], ...rows.map((row) => row.map(oneLine))])];
+    rows.length === 0 ? [] : [table([[...head], ...rows])];
   return [
     ...(waiting.length === 0 ? ['no transaction waits\n'] : []),
     ...section(['transaction', 'node', 'role', 'waits for'], waiting),

@@ -4,6 +4,7 @@ import type {
   TransactionRecord,
   TransactionState,
 } from '../../../services/transaction/store/store.js';
+import { escapeControls } from '../terminal.js';
 import { table } from '../text.js';
 import type { ChangeCommand } from './arguments.js';
 
@@ -16,13 +17,22 @@ export function listText(
   const total = counts.reduce((sum, count) => sum + (stuck ? count.stuck : count.open), 0);
   const stateLabel = stuck ? 'stuck' : 'open';
   if (total === 0) return `no transaction is ${stateLabel}\n`;
-  const rows = records.map(({ name, id, state, ageMs, attempts, problem }) =>
-    [name, id, state, durationText(ageMs), String(attempts), problem ?? ''].map(oneLine),
-  );
-  const totals = counts.map(({ name, open, stuck, oldestMs, overdueMs }) =>
-    [name, String(open), String(stuck), durationText(oldestMs), durationText(overdueMs)].map(oneLine),
-  );
-  const waits = records.flatMap(({ id, waits = [] }) => waits.map((wait) => [id, waitText(wait)].map(oneLine)));
+  const rows = records.map(({ name, id, state, ageMs, attempts, problem }) => [
+    name,
+    id,
+    state,
+    durationText(ageMs),
+    String(attempts),
+    oneLine(problem ?? ''),
+  ]);
+  const totals = counts.map(({ name, open, stuck, oldestMs, overdueMs }) => [
+    name,
+    String(open),
+    String(stuck),
+    durationText(oldestMs),
+    durationText(overdueMs),
+  ]);
+  const waits = records.flatMap(({ id, waits = [] }) => waits.map((wait) => [id, waitText(wait)]));
   const waiting = counts.reduce((sum, count) => sum + (count.waiting ?? 0), 0);
   const more =
     total > records.length
@@ -49,17 +59,17 @@ export function historyText(history: TransactionHistory): string {
     ['state', state],
     ['age', durationText(ageMs)],
     ['attempts', String(attempts)],
-    ...(problem === null ? [] : [['problem', problem]]),
+    ...(problem === null ? [] : [['problem', oneLine(problem)]]),
     ...(history.parent === undefined ? [] : [['parent', history.parent.id]]),
     ...waits.map((wait) => ['waits for', waitText(wait)]),
     ...(dueInMs === null ? [] : children.map((child) => ['waits for', `child ${child.id}`])),
     ...(dueInMs === null || isAsleep ? [] : [['next', nextText(owner, dueInMs)]]),
-    ['input', input],
-    ...(output === null ? [] : [['output', output]]),
+    ['input', oneLine(input)],
+    ...(output === null ? [] : [['output', oneLine(output)]]),
   ];
-  const rows = steps.map(({ name: step, value }) => [step, value].map(oneLine));
+  const rows = steps.map(({ name: step, value }) => [step, oneLine(value)]);
   const results = rows.length === 0 ? 'no step has a result\n' : table([['step', 'result'], ...rows]);
-  return `${table(fields.map((field) => field.map(oneLine)))}\n${results}`;
+  return `${table(fields)}\n${results}`;
 }
 
 function waitText({ type, name, endsInMs }: NonNullable<TransactionRecord['waits']>[number]): string {
@@ -78,7 +88,7 @@ export function consequencesText(type: ChangeCommand['type'], { id, name, state,
     abort: 'its steps are undone',
     settle: 'it is marked as finished, with no further attempts; you must do its remaining steps by hand',
   }[type];
-  return `${type} ${oneLine(name)} ${oneLine(id)}, ${state}, ${durationText(ageMs)} old: ${meaning}\n`;
+  return `${type} ${escapeControls(`${name} ${id}`)}, ${state}, ${durationText(ageMs)} old: ${meaning}\n`;
 }
 
 /** Describes the outcome of a change. */
@@ -105,7 +115,7 @@ function durationText(ms: number): string {
   return `${Math.floor(ms / size)} ${unit}`;
 }
 
-/** Collapses whitespace and control characters, so that stored text cannot break a table or control a terminal. */
+/** Collapses the whitespace and control characters of a message or a value. Ids are escaped instead, to stay exact. */
 export function oneLine(text: string): string {
   return text.replace(/[\s\p{C}]+/gu, ' ');
 }
