@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { defineState, queue } from '../../../src/entries/state.js';
 import { openTestCluster } from '../../../src/entries/state/testing.js';
+import { defineBuiltInState } from '../../../src/replication/state/define.js';
 
 const collections = { notes: queue<string>() };
 const first = defineState(collections, { release: () => 1, removed: ({ notes }) => void notes.push('removed') });
@@ -11,13 +12,13 @@ const second = defineState(
 );
 
 /** Starts a cluster in which one follower runs the second release. */
-async function startRollout() {
-  const cluster = await openTestCluster(first, { members: 3, seed: 1 });
+async function startRollout(from = first, to = second) {
+  const cluster = await openTestCluster(from, { members: 3, seed: 1 });
   await cluster.state.release();
   const leader = await cluster.leader();
   const follower = cluster.ids.find((id) => id !== leader)!;
   await cluster.stop(follower);
-  const upgraded = await cluster.restart(follower, second);
+  const upgraded = await cluster.restart(follower, to);
   return { cluster, leader: cluster.member(leader), upgraded };
 }
 
@@ -38,4 +39,14 @@ it('a command that only the leader has succeeds while a follower runs the comman
     await caller.state.removed();
   }
   expect(await upgraded.state.all()).toEqual(['added', 'removed', 'added', 'removed']);
+});
+
+it('a built-in state refuses a command that the leader lacks, so that its caller can fall back', async () => {
+  const { cluster, upgraded } = await startRollout(
+    defineBuiltInState(collections, first.commands),
+    defineBuiltInState(collections, second.commands, second.queries),
+  );
+  await using _ = cluster;
+  await expect(upgraded.state.added()).rejects.toMatchObject({ code: 'unknown-function', outcome: 'failed' });
+  expect(await upgraded.state.release()).toBe(1);
 });
