@@ -296,19 +296,16 @@ it('a command waits while the send window is full, and runs when the window drai
   expect(await waiting).toEqual([answer([expect.any(Number), pair.clock.wall()])]);
 });
 
-it.each([
-  [[100, 100, 100], 200],
-  [[520], 512],
-])(
-  'due scheduled commands run before a new request (scheduled: %j, run in the first update: %i)',
-  async (counts, first) => {
+it.each([[[100, 100, 100]], [[520]]])(
+  'due scheduled commands run before a new request, at most 128 in one update (scheduled: %j)',
+  async (counts) => {
     const pair = await Pair.start();
     const texts = counts.map((count) => Array<string>(count).fill('due'));
     await pair.run(...texts.map((some) => call('later', some)));
     pair.clock.advance(100);
     void pair.submit(call('push', 'last'));
     await pair.commit(1);
-    pair.expectBoth('line', texts.flat().slice(0, first));
+    pair.expectBoth('line', texts.flat().slice(0, 128));
     await pair.commit();
     pair.expectBoth('line', [...texts.flat(), 'last']);
   },
