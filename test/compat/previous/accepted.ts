@@ -217,22 +217,6 @@ export const ACCEPTED: readonly Accepted[] = [
   },
   {
     reason: 'internal or wording',
-    change: 'An update runs at most 128 timers, instead of up to 512 that one command added. Their order is the same.',
-    tests: [
-      {
-        file: 'replication/state/primary.test.ts',
-        name: 'due scheduled commands run before a new request (scheduled: [100,100,100], run in the first update: 200)',
-        failsWith: 'to deeply equal',
-      },
-      {
-        file: 'replication/state/primary.test.ts',
-        name: 'due scheduled commands run before a new request (scheduled: [520], run in the first update: 512)',
-        failsWith: 'to deeply equal',
-      },
-    ],
-  },
-  {
-    reason: 'internal or wording',
     change: 'One patient attempt to connect replaces the learned connect timeout and its probe.',
     tests: [
       {

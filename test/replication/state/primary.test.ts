@@ -296,16 +296,28 @@ it('a command waits while the send window is full, and runs when the window drai
   expect(await waiting).toEqual([answer([expect.any(Number), pair.clock.wall()])]);
 });
 
-it.each([[[100, 100, 100]], [[520]]])(
-  'due scheduled commands run before a new request, at most 128 in one update (scheduled: %j)',
-  async (counts) => {
+it('runs the rest of the timers of one command in smaller updates, once it had to split them', async () => {
+  const pair = await Pair.start();
+  await pair.run(call('later', Array<string>(800).fill('due')));
+  pair.clock.advance(100);
+  void pair.submit(call('push', 'last'));
+  await pair.commit(2);
+  pair.expectBoth('line', Array<string>(512 + 128).fill('due'));
+});
+
+it.each([
+  [[100, 100, 100], 200],
+  [[520], 512],
+])(
+  'due scheduled commands run before a new request (scheduled: %j, run in the first update: %i)',
+  async (counts, first) => {
     const pair = await Pair.start();
     const texts = counts.map((count) => Array<string>(count).fill('due'));
     await pair.run(...texts.map((some) => call('later', some)));
     pair.clock.advance(100);
     void pair.submit(call('push', 'last'));
     await pair.commit(1);
-    pair.expectBoth('line', texts.flat().slice(0, 128));
+    pair.expectBoth('line', texts.flat().slice(0, first));
     await pair.commit();
     pair.expectBoth('line', [...texts.flat(), 'last']);
   },

@@ -18,8 +18,8 @@ import { SLOW_MS, type LostRuns, type SlowRun } from './lost-runs.js';
 import { UpdateWriter, type Update } from './update.js';
 
 /**
- * How many expired entries and timers one update handles; a query waits that long. It may delete up to four times as
- * many entries, so that those written by the same command disappear together.
+ * How many expired entries and timers one update handles; a query waits that long. It may handle up to four times as
+ * many, so that those of the same command take effect together, unless an earlier update has split them already.
  */
 const EXPIRIES_PER_UPDATE = 128;
 
@@ -66,6 +66,8 @@ export class Epoch {
   #lastMeasuredAt = 0;
   /** The scheduler's size after the last step, if that step left a backlog of due entries. */
   #sizeWithBacklog = Infinity;
+  /** While due work is left: the command that added the item which ran last. */
+  #lastDueCommand: number | undefined;
 
   /** Starts from the applied state, which must be at the epoch's first entry. */
   constructor(machine: CollectionMachine, clock: Clock, lostRuns: LostRuns) {
@@ -134,11 +136,12 @@ export class Epoch {
     // New commands keep running while a backlog of expired entries is deleted. So that the backlog still shrinks, raise
     // this step's quota by the number of entries added since the last step.
     const added = Math.max(scheduler.size - this.#sizeWithBacklog, 0);
-    let lastCommand: number | undefined;
+    const splitCommand = this.#lastDueCommand;
     for (let count = -added; shouldContinue() && count < 4 * EXPIRIES_PER_UPDATE; count++) {
       const [, command] = scheduler.next!;
-      if (count >= EXPIRIES_PER_UPDATE && (command !== lastCommand || !this.isExpiryNext)) break;
-      lastCommand = command;
+      const isSplit = command === splitCommand && !this.isExpiryNext;
+      if (count >= EXPIRIES_PER_UPDATE && (command !== this.#lastDueCommand || isSplit)) break;
+      this.#lastDueCommand = command;
       this.#runDueItem(scheduler.next!);
     }
     // Run the due scheduled calls now, instead of leaving them queued behind the backlog of expired entries.
@@ -149,6 +152,7 @@ export class Epoch {
     )
       this.#runDueItem(scheduler.nextCall!);
     this.#sizeWithBacklog = this.hasDueWork ? scheduler.size : Infinity;
+    if (!this.hasDueWork) this.#lastDueCommand = undefined;
   }
 
   /** Processes one item of the timetable: deletes an expired entry, or runs a scheduled call. */
