@@ -1,13 +1,18 @@
 /** Administrative actions on queues and jobs, shared by the CLI and the inspection page. */
+import type { Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
+import { asOneCall } from '../../base/core/outcome.js';
+import { withTimeout } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { unknownNameError } from '../engine-client/operate.js';
-import { CANCELLED_OUTCOME, MAX_BATCH, type JobPage, type JobState } from './engine.js';
-import type { WaitReason } from './health.js';
+import { batchesOf } from './batches.js';
+import { CANCELLED_OUTCOME, MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.js';
+import type { InternalEngine } from './engine-parts.js';
+import { ifSupported, type WaitReason } from './health.js';
 import type { Jobs } from './jobs.js';
 import type { Queue } from './queue.js';
 import type { ScheduleInfo } from './schedules/record.js';
-import { outcomeOf, type JobInfo } from './values.js';
+import { infoOf, outcomeOf, type JobInfo } from './values.js';
 
 /** The states, in the order in which operators see them. */
 export const LISTED_STATES: readonly JobState[] = ['dead', 'running', 'waiting', 'done'];
@@ -25,6 +30,9 @@ export type JobChange = keyof typeof ACTIONS;
 
 /** The batch size for `whyWaiting`. Each key costs a request, and the whole call has a timeout. */
 const EXPLAIN_BATCH_SIZE = 100;
+
+/** The timeout for reading one page of retries, in milliseconds. */
+const PAGE_TIMEOUT_MS = 30_000;
 
 /** A job with its wait reason, if that is known. */
 export type ExplainedJob = JobInfo & { readonly waitsFor?: WaitReason };
@@ -67,6 +75,23 @@ export async function changeJobs(
     throw new QuorateError('not-found', message);
   }
   return { [result]: await queue[method](ids, options) };
+}
+
+/**
+ * Reads a page of the jobs in a state, along an index if the engine has one. `delayed` jobs are the waiting jobs that
+ * are not due yet. An engine without an index of them returns all waiting jobs, and `isIndexed` is then `false`.
+ */
+export async function browseJobs(
+  engine: InternalEngine,
+  queue: string,
+  { state, ...range }: { readonly state: JobState | 'delayed'; readonly after: string | null; readonly limit: number },
+  options: CallOptions,
+): Promise<JobPage<StoredJob> & { readonly isIndexed: boolean }> {
+  const isFinished = state === 'done' || state === 'dead';
+  const indexed = isFinished ? undefined : await ifSupported(engine.browse?.(queue, { ...range, state }, options));
+  const page =
+    indexed ?? (await engine.list(queue, { ...range, state: state === 'delayed' ? 'waiting' : state }, options));
+  return { ...page, isIndexed: indexed !== undefined };
 }
 
 /** Adds the wait reason to each waiting job. */
@@ -132,6 +157,46 @@ export async function retryDead(queue: Queue, options?: CallOptions): Promise<nu
     after = page.next;
   } while (after !== null);
   return queue.retry(ids.reverse(), options);
+}
+
+/**
+ * Ends the backoff of all jobs that wait for a retry, and returns their number. Jobs that are only delayed stay so.
+ *
+ * @param onProgress - called between batches, with a short description
+ */
+export async function runRetriesNow(
+  jobs: Jobs,
+  queue: Queue,
+  { signal, clock, onProgress }: CallOptions & { readonly clock: Clock; readonly onProgress?: (text: string) => void },
+): Promise<number> {
+  // List them all first. Otherwise a job that fails again would be found again, and use up its attempts.
+  const ids: string[] = [];
+  let read = 0;
+  let after: string | null = null;
+  const limit = { clock, signal, what: jobs.engine.name, timeoutMs: PAGE_TIMEOUT_MS, outcome: 'failed' } as const;
+  const readPage = (after: string | null): ReturnType<typeof browseJobs> =>
+    withTimeout(limit, (signal) =>
+      browseJobs(jobs.engine, queue.name, { state: 'delayed', after, limit: MAX_BATCH }, { signal }),
+    );
+  do {
+    const page = await readPage(after);
+    const failed = page.jobs.filter(({ attempts }) => attempts > 0);
+    const retries = page.isIndexed
+      ? failed
+      : (await explainJobs(queue, failed.map(infoOf), { signal })).filter(({ waitsFor }) => waitsFor === 'retry');
+    ids.push(...retries.map(({ id }) => id));
+    read += page.jobs.length;
+    after = page.next;
+    if (after !== null) onProgress?.(`found ${ids.length} retries among ${read} jobs so far`);
+  } while (after !== null);
+  return asOneCall(signal, async (write) => {
+    let advanced = 0;
+    for (const [index, batch] of batchesOf(ids).entries()) {
+      if (index > 0) onProgress?.(`advanced ${advanced} of ${ids.length} jobs so far`);
+      advanced += await write(queue.runNow(batch, { signal }));
+    }
+    return advanced;
+  });
 }
 
 /**

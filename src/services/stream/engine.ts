@@ -368,9 +368,19 @@ export interface Assignment {
   read?(from: number, signal: AbortSignal): Promise<RecordPage>;
 }
 
-/** An operator's request to a group: skip a stuck record, or replay dead letters. Repeated delivery is harmless. */
+/** An operator's request to a group: skip or retry a stuck record, or replay dead letters. Repeated delivery is harmless. */
 export type GroupRequest =
-  | { readonly type: 'skip'; readonly partition: number; readonly offset: number; readonly since: number }
+  | {
+      readonly type: 'skip';
+      readonly partition: number;
+      readonly offset: number;
+      readonly since: number;
+      /**
+       * If set, only the backoff is skipped, provided that the group's status still shows this number of attempts.
+       * `since` is then -1, so that a consumer that does not know this field ignores the request.
+       */
+      readonly retryAtAttempts?: number;
+    }
   | {
       readonly type: 'replay-dead';
       readonly id: string;
@@ -470,7 +480,7 @@ export interface GroupEngine {
   /**
    * Delivers a request to `onRequests` of the group's members, and if possible to members that join later.
    *
-   * @defaultValue none: the commands `skip` and `replay-dead` are refused
+   * @defaultValue none: the commands `skip`, `retry` and `replay-dead` are refused
    */
   request?(stream: StreamInfo, group: string, request: GroupRequest, options?: CallOptions): Promise<void>;
   /** Removes a group. @throws the error that `groupInUse` creates, if the group has members */

@@ -7,6 +7,7 @@ import { countInBatches, unknownNameError } from '../engine-client/operate.js';
 import { countBetween } from './count.js';
 import { MAX_RECORDS, type StoredRecord, type StreamEngine, type StreamInfo } from './engine.js';
 import { decodeDeadLetter, decodedOrText, toDeadLetter, type DeadLetter } from './groups/dead-letters.js';
+import { stackOfStuck } from './groups/failure-tracker.js';
 import {
   checkGroupName,
   deadLetterStreamName,
@@ -15,6 +16,7 @@ import {
   groupStatus,
   type Group,
   type GroupStatus,
+  type StuckRecord,
 } from './groups/group.js';
 import type { Content } from './record.js';
 import type { Stream, StreamStatus } from './stream.js';
@@ -143,14 +145,29 @@ export async function findDeadLetter(
   stream: Stream,
   group: string,
   id: string,
-  options: CursorOptions = {},
-): Promise<{ readonly letter: DeadLetter | null; readonly isComplete: boolean }> {
+  options: CursorOptions & { readonly withStack?: boolean } = {},
+): Promise<{ readonly letter: (DeadLetter & { readonly stack?: string }) | null; readonly isComplete: boolean }> {
   let letter: DeadLetter | null = null;
   const next = await scanDeadLetters(stream, group, options, (stored) => {
-    if (decodeDeadLetter(stored).record.id === id) letter = toDeadLetter(stored, stream.parts.format);
+    const { record, stack = '' } = decodeDeadLetter(stored);
+    if (record.id === id)
+      letter = { ...toDeadLetter(stored, stream.parts.format), ...(options.withStack && { stack }) };
     return letter !== null;
   });
   return { letter, isComplete: letter !== null || next === null };
+}
+
+/** Adds the stack of its last error to each stuck record. It is empty if the consumer has stored none. */
+export async function withStacks(
+  stream: Stream,
+  group: string,
+  records: readonly StuckRecord[],
+  options: CallOptions,
+): Promise<(StuckRecord & { readonly stack: string })[]> {
+  if (records.length === 0) return [];
+  const { log } = stream.parts.appender;
+  const stored = await log.call(options.signal, (info, signal) => log.link.engine.groups.get(info, group, { signal }));
+  return records.map((record) => ({ ...record, stack: stackOfStuck(stored, record) ?? '' }));
 }
 
 /** Reads one record without validating it, or returns `null` if the stream does not have it. */

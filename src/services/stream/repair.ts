@@ -1,6 +1,7 @@
 /**
- * Operator commands that skip a stuck record or replay dead letters, from any process. Only the group's consumers can
- * run the handler and move the position, so these functions send them a request, and wait briefly for its effect.
+ * Operator commands that skip or retry a stuck record or replay dead letters, from any process. Only the group's
+ * consumers can run the handler and move the position, so these functions send them a request, and wait briefly for
+ * its effect.
  */
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
@@ -14,6 +15,8 @@ import type { Stream } from './stream.js';
 /** How long to wait for consumers to act, in milliseconds. The request stays valid afterwards. */
 const WAIT_MS = 5000;
 
+type StuckPosition = CallOptions & { readonly partition: number; readonly offset: number };
+
 /**
  * Moves a stuck record to the dead letters. `isDone` is `false` if no consumer has done so yet.
  *
@@ -22,22 +25,51 @@ const WAIT_MS = 5000;
 export async function skipStuckRecord(
   stream: Stream,
   group: string,
-  { partition, offset, signal }: CallOptions & { readonly partition: number; readonly offset: number },
+  at: StuckPosition,
 ): Promise<{ readonly isDone: boolean }> {
   const { log } = stream.parts.appender;
-  const find = async (): Promise<StuckRecord | undefined> => {
-    const { stuck } = await stream.group(group).status({ signal });
-    return stuck?.find((record) => record.partition === partition && record.offset === offset);
-  };
-  const [record, subject] = [await find(), subjectOf(stream, group)];
-  if (record === undefined) {
-    const problem = `${subject} is not stuck at offset ${offset} of partition ${partition}`;
-    throw new QuorateError('not-found', `${problem}; check its status again`);
+  const { partition, offset, since, canSkip } = await requireStuck(stream, group, at);
+  if (!canSkip) {
+    const problem = `${subjectOf(stream, group)} is a projection, which skips no records`;
+    throw new QuorateError('not-supported', `${problem}; fix its handler`);
   }
-  if (!record.canSkip)
-    throw new QuorateError('not-supported', `${subject} is a projection, which skips no records; fix its handler`);
-  await send(log, group, { type: 'skip', partition, offset, since: record.since }, signal);
-  return { isDone: await waitBriefly(log, signal, async () => (await find()) === undefined) };
+  await send(log, group, { type: 'skip', partition, offset, since }, at.signal);
+  return { isDone: await waitBriefly(log, at.signal, async () => (await findStuck(stream, group, at)) === undefined) };
+}
+
+/**
+ * Ends the backoff of a stuck record. `isDone` is `false` if no consumer has finished another attempt yet. `error` is
+ * set if that attempt has failed, and the group is still stuck.
+ *
+ * @throws QuorateError with code `not-found` if the group is not stuck there
+ */
+export async function retryStuckRecord(
+  stream: Stream,
+  group: string,
+  at: StuckPosition,
+): Promise<{ readonly isDone: boolean; readonly error?: string }> {
+  const { log } = stream.parts.appender;
+  const { partition, offset, attempts } = await requireStuck(stream, group, at);
+  await send(log, group, { type: 'skip', partition, offset, since: -1, retryAtAttempts: attempts }, at.signal);
+  let error: string | undefined;
+  const isDone = await waitBriefly(log, at.signal, async () => {
+    const record = await findStuck(stream, group, at);
+    error = record?.error;
+    return record?.attempts !== attempts;
+  });
+  return isDone && error !== undefined ? { isDone, error } : { isDone };
+}
+
+async function findStuck(stream: Stream, group: string, at: StuckPosition): Promise<StuckRecord | undefined> {
+  const { stuck } = await stream.group(group).status({ signal: at.signal });
+  return stuck?.find(({ partition, offset }) => partition === at.partition && offset === at.offset);
+}
+
+async function requireStuck(stream: Stream, group: string, at: StuckPosition): Promise<StuckRecord> {
+  const record = await findStuck(stream, group, at);
+  if (record !== undefined) return record;
+  const problem = `${subjectOf(stream, group)} is not stuck at offset ${at.offset} of partition ${at.partition}`;
+  throw new QuorateError('not-found', `${problem}; check its status again`);
 }
 
 /**

@@ -152,6 +152,8 @@ const JOBS = `  quorate jobs [queues [QUEUE]]
       Requeues dead jobs with their attempts reset.
   quorate jobs run-now QUEUE ID ...
       Makes waiting jobs due now. Key order, child jobs and queue limits still apply.
+  quorate jobs run-now QUEUE --all
+      Does the same for all jobs that wait for a retry. Jobs that were added with a delay keep it.
   quorate jobs cancel QUEUE ID ...
       Stops waiting or running jobs. They stay as dead jobs, which you can retry.
   quorate jobs remove QUEUE ID ...
@@ -188,6 +190,8 @@ const STREAM = `  quorate stream [list [STREAM]]
       Asks the group's consumers to try all dead letters once more, or only the record ID.
   quorate stream check [STREAM]
       Exits with 1 if a group is stuck on a record, has lost records, or is behind and has no consumer.
+  quorate stream retry STREAM GROUP PARTITION OFFSET
+      Asks the group's consumer to try the record that it is stuck on now, instead of after its backoff.
   quorate stream skip STREAM GROUP PARTITION OFFSET
       Moves the record that a group is stuck on to its dead letters.
   quorate stream trim STREAM PLACE

@@ -104,6 +104,17 @@ export function testJobsCommands(start: () => Promise<JobsCliFixture>, { hasTabl
     expect(await lines('check', 'held')).toEqual([]);
   });
 
+  it('`run-now --all` ends the backoff of retries, and keeps other delays', async () => {
+    const queue = fixture.jobs.queue('backoff', { backoffMs: 3_600_000, maxBackoffMs: 3_600_000 });
+    await queue.addMany([{ input: 1 }, { input: 2, key: 'k' }, { id: 'later', input: 3, delayMs: 3_600_000 }]);
+    const worker = queue.work(() => Promise.reject(new Error('down')));
+    await expect.poll(async () => (await queue.counts()).delayed, { timeout: 20_000 }).toBe(3);
+    await worker.close();
+    expect(await lines('run-now', 'backoff', '--all')).toMatchObject([{ advanced: 2 }]);
+    expect(await lines('show', 'backoff', 'later')).toMatchObject([{ waitsFor: 'delay' }]);
+    expect([(await queue.counts()).delayed, (await call('run-now', 'backoff')).code]).toEqual([1, 2]);
+  });
+
   it('lists more than one page of jobs', async () => {
     await fixture.jobs.queue('many').addMany(Array.from({ length: 1001 }, (_, input) => ({ input })));
     expect(await lines('list', 'many', '--limit', '2000')).toHaveLength(1001);

@@ -63,3 +63,24 @@ it('`stream check` fails for a stuck group, which `skip` and `replay-dead` repai
   expect((await world.end(call('replay-dead s g'))).code).toBe(0);
   expect([(await call('check s')).code, seen]).toEqual([0, [0, 2, 1]]);
 });
+
+it('`stream retry` ends the backoff of a stuck record in another process, once for each request', async () => {
+  const { world, consume, seen } = await numberStream(3, 1);
+  const connect = vi.spyOn(STREAM_ENGINES, 'members').mockImplementation(async () => world.open());
+  onTestFinished(() => connect.mockRestore());
+  let [bad, failures] = [1, 0];
+  const options = { maxAttempts: Infinity, backoffMs: 600_000, maxBackoffMs: 600_000 };
+  consume(
+    failWhen((n) => n === bad && ++failures > 0),
+    options,
+  );
+  while (failures < 4) await world.run(5000);
+  expect((await world.end(call('retry s g 0 2'))).code).toBe(1);
+  for (const expected of [5, 6]) {
+    expect((await world.end(call('retry s g 0 1'))).out).toContain('is still stuck: a bug');
+    expect(failures).toBe(expected);
+  }
+  bad = -1;
+  expect((await world.end(call('retry s g 0 1'))).out).toBe('g of s has passed the record\n');
+  expect(seen).toEqual([0, 1, 2]);
+});

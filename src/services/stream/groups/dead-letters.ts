@@ -1,5 +1,6 @@
 import { reasonWithCauses } from '../../../base/core/reason.js';
 import { storableReason } from '../../../io/sql/table.js';
+import { storableStack } from '../../engine-client/stack.js';
 import { textOfData, withoutOriginals } from '../bytes.js';
 import type { NewRecord, StoredRecord } from '../engine.js';
 import type { Content, Format } from '../record.js';
@@ -28,6 +29,7 @@ export interface DeadLetter<Data = unknown> {
 export interface DeadLetterCause {
   readonly attempts: number;
   readonly error: string;
+  readonly stack?: string | undefined;
   /** When the record was first dead-lettered. Set only when an existing dead letter is appended again. */
   readonly deadAt?: number | undefined;
 }
@@ -53,7 +55,7 @@ type LetterMetadata = DeadLetterCause &
   Pick<StoredRecord, 'id' | 'offset' | 'time' | 'version'> & { readonly partition: number };
 
 export function deadLetterCauseOf(attempts: number, thrown: unknown): DeadLetterCause {
-  return { attempts, error: storableReason(reasonWithCauses(thrown)) };
+  return { attempts, error: storableReason(reasonWithCauses(thrown)), stack: storableStack(thrown) };
 }
 
 /**
@@ -85,14 +87,15 @@ export function lacksContent({ data, headers }: StoredRecord): boolean {
  */
 export function decodeDeadLetter(letter: StoredRecord): OriginalRecord & DeadLetterCause {
   const { [HEADER]: text = '{}', ...headers } = letter.headers;
-  const { partition = 0, attempts = 0, error = '', deadAt, ...origin } = JSON.parse(text) as Partial<LetterMetadata>;
-  return { record: { ...letter, ...origin, headers }, partition, attempts, error, deadAt };
+  const metadata = JSON.parse(text) as Partial<LetterMetadata>;
+  const { partition = 0, attempts = 0, error = '', stack, deadAt, ...origin } = metadata;
+  return { record: { ...letter, ...origin, headers }, partition, attempts, error, stack, deadAt };
 }
 
 /** Returns the cause with which to append an unchanged copy of a dead letter. */
 export function causeOfCopy(letter: StoredRecord): DeadLetterCause {
-  const { attempts, error, deadAt = letter.time } = decodeDeadLetter(letter);
-  return { attempts, error, deadAt };
+  const { attempts, error, stack, deadAt = letter.time } = decodeDeadLetter(letter);
+  return { attempts, error, stack, deadAt };
 }
 
 export function toDeadLetter(letter: StoredRecord, format: Format): DeadLetter {

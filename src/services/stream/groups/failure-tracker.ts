@@ -6,6 +6,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { byteLength } from '../../../base/core/utf8.js';
 import { sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
 import { storableReason } from '../../../io/sql/table.js';
+import { withoutLastFrame } from '../../engine-client/stack.js';
 import type { Assignment, GroupRequest, StoredGroup, StoredRecord } from '../engine.js';
 import { deadLetterCauseOf, type DeadLetterCause } from './dead-letters.js';
 import type { StuckRecord } from './group.js';
@@ -28,24 +29,31 @@ interface FailureTrackerDeps {
   readonly canSkip: boolean;
 }
 
-/** Tracks the failing records of one partition, and applies an operator's request to skip one. */
+/** A failing record with the stack of its last error. */
+type FailingRecord = StuckRecord & Pick<DeadLetterCause, 'stack'>;
+
+/** Tracks the failing records of one partition, and applies an operator's request to skip or retry one. */
 export class FailureTracker {
   readonly #deps: FailureTrackerDeps;
   /** The unfinished records that have failed, by offset. */
-  readonly #failingRecords = new Map<number, StuckRecord>();
+  readonly #failingRecords = new Map<number, FailingRecord>();
   /**
    * The offsets of the stuck records. Each controller aborts when an operator asks to skip that record. Only the first
    * entry is published.
    */
   readonly #stuckOffsets = new Map<number, AbortController>();
+  /** Each controller ends the current backoff of a stuck record. */
+  readonly #backoffs = new Map<number, AbortController>();
+  /** The record that an operator has retried. Its next failure is published at once. */
+  #retriedOffset: number | undefined;
   #publishedAt = -Infinity;
 
   constructor(parts: FailureTrackerDeps) {
     const { metadata, assignment } = parts;
     this.#deps = parts;
     if (metadata.stuck === undefined) return;
-    const { record, seek } = metadata.stuck;
-    this.#failingRecords.set(record.offset, record);
+    const { record, stack, seek } = metadata.stuck;
+    this.#failingRecords.set(record.offset, { ...record, stack });
     this.#stuckOffsets.set(record.offset, new AbortController());
     // A seek since the previous owner's commit makes its stuck record obsolete.
     if (seek !== assignment.seek?.id) this.finish(record.offset);
@@ -64,6 +72,7 @@ export class FailureTracker {
     this.#failingRecords.set(offset, { partition: assignment.partition, offset, id, key, since, canSkip, ...cause });
     const isStuck = crashes !== undefined || (cause.attempts >= STUCK_ATTEMPTS && clock.wall() - since >= STUCK_MS);
     if (isStuck && !this.#stuckOffsets.has(offset)) this.#stuckOffsets.set(offset, new AbortController());
+    if (offset === this.#retriedOffset) [this.#retriedOffset, this.#publishedAt] = [undefined, -Infinity];
     this.#publish();
   }
 
@@ -88,32 +97,45 @@ export class FailureTracker {
   }
 
   /**
-   * Applies an operator's skip requests for this partition. A request must also match the time of the record's first
+   * Applies an operator's requests for this partition. A skip request must also match the time of the record's first
    * failure (`since`), so that an old request does not skip the record again after a seek.
    */
   accept(requests: readonly GroupRequest[]): void {
     const { assignment, canSkip } = this.#deps;
     for (const request of requests) {
-      if (!canSkip || request.type !== 'skip' || request.partition !== assignment.partition) continue;
-      if (this.#failingRecords.get(request.offset)?.since === request.since)
+      if (request.type !== 'skip' || request.partition !== assignment.partition) continue;
+      if (request.retryAtAttempts !== undefined) this.#retry(request.offset, request.retryAtAttempts);
+      else if (canSkip && this.#failingRecords.get(request.offset)?.since === request.since)
         this.#stuckOffsets.get(request.offset)?.abort();
     }
+  }
+
+  /** Ends a record's backoff. A repeated request does nothing once a later attempt has been published. */
+  #retry(offset: number, attempts: number): void {
+    const published = this.#deps.metadata.stuck?.record;
+    if (published?.offset !== offset || published.attempts !== attempts) return;
+    this.#retriedOffset = offset;
+    this.#backoffs.get(offset)?.abort();
   }
 
   /** Returns the cause for the dead letter, if an operator has asked to skip this record. */
   skipCauseOf(offset: number): DeadLetterCause | undefined {
     if (this.#stuckOffsets.get(offset)?.signal.aborted !== true) return undefined;
-    const { attempts, error } = this.#failingRecords.get(offset)!;
-    return { attempts, error };
+    const { attempts, error, stack } = this.#failingRecords.get(offset)!;
+    return { attempts, error, stack };
   }
 
   /**
-   * Waits `ms` before the next attempt of a stuck record. A skip request ends the wait early. Returns `undefined` if
-   * the record is not stuck.
+   * Waits `ms` before the next attempt of a stuck record. An operator's request ends the wait early. Returns
+   * `undefined` if the record is not stuck.
    */
   backOff(offset: number, ms: number, releasing: AbortSignal): Promise<unknown> | undefined {
     const skipped = this.#stuckOffsets.get(offset)?.signal;
-    return skipped && withAnySignal([releasing, skipped], (signal) => sleepInBackground(this.#deps.clock, ms, signal));
+    if (skipped === undefined) return undefined;
+    const retried = new AbortController();
+    this.#backoffs.set(offset, retried);
+    const sleep = (signal: AbortSignal): Promise<unknown> => sleepInBackground(this.#deps.clock, ms, signal);
+    return withAnySignal([releasing, skipped, retried.signal], sleep).finally(() => this.#backoffs.delete(offset));
   }
 
   #publish(): void {
@@ -122,13 +144,25 @@ export class FailureTracker {
     const record = offset === undefined ? undefined : this.#failingRecords.get(offset);
     const isUpdateDue = record !== undefined && clock.now() - this.#publishedAt >= UPDATE_MS;
     if (offset === metadata.stuck?.record.offset && !isUpdateDue) return;
-    metadata.stuck = record && { record: truncateToFit(record), seek: assignment.seek?.id };
+    metadata.stuck = record && { ...fitIntoNote(record), seek: assignment.seek?.id };
     this.#publishedAt = clock.now();
     onChange();
   }
 }
 
-/** Shortens the longest strings until the record fits. Engines store the note inside JSON, so it is escaped twice. */
+/** Engines store the note inside JSON, so it is escaped twice. */
+function fits(value: object): boolean {
+  return byteLength(JSON.stringify(JSON.stringify(value))) <= MAX_BYTES;
+}
+
+/** Gives the stack the space that the record leaves. */
+function fitIntoNote({ stack, ...full }: FailingRecord): { record: StuckRecord; stack: string | undefined } {
+  const record = truncateToFit(full);
+  while (stack !== undefined && !fits({ ...record, stack })) stack = withoutLastFrame(stack);
+  return { record, stack };
+}
+
+/** Shortens the longest strings until the record fits. */
 function truncateToFit(record: StuckRecord): StuckRecord {
   for (let length = MAX_BYTES; ; length = Math.floor(length * 0.9)) {
     const truncate = (text: string): string =>
@@ -139,7 +173,7 @@ function truncateToFit(record: StuckRecord): StuckRecord {
       key: record.key && truncate(record.key),
       error: truncate(record.error),
     };
-    if (byteLength(JSON.stringify(JSON.stringify(short))) <= MAX_BYTES) return short;
+    if (fits(short)) return short;
   }
 }
 
@@ -153,4 +187,10 @@ export function stuckRecordsOf({ partitions, notes = [] }: Pick<StoredGroup, 'pa
     const isStale = stuck.record.offset < partitions[partition]!.offset! || (at !== undefined && seek !== stuck.seek);
     return isStale ? [] : [stuck.record];
   });
+}
+
+/** Reads the stack of a stuck record's error from the last commits of its group. */
+export function stackOfStuck({ notes = [] }: Pick<StoredGroup, 'notes'>, record: StuckRecord): string | undefined {
+  const { stuck } = JSON.parse(notes[record.partition] ?? '{}') as CommitMetadata;
+  return stuck?.record.offset === record.offset ? stuck.stack : undefined;
 }

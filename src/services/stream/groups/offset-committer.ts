@@ -27,8 +27,10 @@ export interface CommitMetadata {
   crashes?: number | undefined;
   /** For each offset, how many owners crashed while handling that record in isolation. */
   strikes?: Readonly<Record<number, number>> | undefined;
-  /** The record that keeps failing, and the id of the last seek at that time. */
-  stuck?: { readonly record: StuckRecord; readonly seek: string | undefined } | undefined;
+  /** The record that keeps failing, the stack of its error, and the id of the last seek at that time. */
+  stuck?:
+    | { readonly record: StuckRecord; readonly stack?: string | undefined; readonly seek: string | undefined }
+    | undefined;
 }
 
 type FingerprintBefore = (offset: number) => Fingerprint | undefined;

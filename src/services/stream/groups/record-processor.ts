@@ -166,10 +166,13 @@ export class RecordProcessor {
     this.#pendingDeadLetters++;
     try {
       const letter = this.#unconfirmedLetters.get(letterId) ?? encodeDeadLetter(letterId, original, cause);
-      await this.#appendLetter(letter, signal).catch((error: unknown) => {
+      const ifTooLarge = (content: OriginalRecord, cause: DeadLetterCause) => (error: unknown) => {
         if (!isQuorateError(error, 'too-large')) throw error;
-        return this.#appendLetter(encodeDeadLetter(letterId, withoutContent(original), cause), signal);
-      });
+        return this.#appendLetter(encodeDeadLetter(letterId, content, cause), signal);
+      };
+      await this.#appendLetter(letter, signal)
+        .catch(ifTooLarge(original, { ...cause, stack: undefined }))
+        .catch(ifTooLarge(withoutContent(original), cause));
     } finally {
       this.#pendingDeadLetters--;
       this.readLimiter.admit();

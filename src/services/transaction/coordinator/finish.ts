@@ -98,6 +98,7 @@ export async function finishSteps(
         }
         retryAfterMs = Math.max(retryAfterMs, requestedDelayMs(error));
         hasPermanentFailure ||= isFinal;
+        ledger.lastError = error;
         problems.push(`${what} fails: ${fullReasonOf(error)}`);
         break;
       }

@@ -123,6 +123,8 @@ export interface SuspensionRecord extends StoredTimeout {
   readonly steps: readonly (readonly [label: string, progress: StepProgress])[];
   /** The transaction age at which to ask the store about the children that have not reported their end. */
   readonly childCheckAgeMs?: number | undefined;
+  /** The stack of the error that is retried. Stored only when it changes; empty once there is none. */
+  readonly stack?: string | undefined;
 }
 
 /**
@@ -205,6 +207,12 @@ export class History {
   labelOf(name: string, count: number): string {
     if (this.run.number > 1) return `${name} ${MARK}${this.run.number}.${count}`;
     return count === 1 ? name : `${name} ${MARK}${count}`;
+  }
+
+  /** See {@link SuspensionRecord.stack}. */
+  get stack(): string {
+    const stored = [...this.#suspensions].filter(([, { stack }]) => stack !== undefined);
+    return stored.sort(([left], [right]) => right - left)[0]?.[1].stack ?? '';
   }
 
   outcomeOf(label: string): StoredStepOutcome | undefined {

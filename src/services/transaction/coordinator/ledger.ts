@@ -66,6 +66,8 @@ export class SagaLedger {
   attempts: number;
   /** The error of a store call that failed after all retries, if any. */
   storeFailure: { readonly error: unknown } | null = null;
+  /** The last error of the saga's code under this claim. The suspension record keeps its stack. */
+  lastError: unknown;
   /** Whether this claim has added a record. */
   hasProgress = false;
   /** The trace context of the steps that run under this claim. */

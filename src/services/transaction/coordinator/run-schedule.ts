@@ -1,4 +1,5 @@
 import { storableReason } from '../../../io/sql/table.js';
+import { storableStack } from '../../engine-client/stack.js';
 import { SUSPENSION } from '../records.js';
 import type { StepRecord } from '../store/store.js';
 import type { Execution } from './execution.js';
@@ -64,14 +65,17 @@ export class RunSchedule {
 
   /** The suspension record, which passes the progress of unfinished steps to the next claim. */
   createSuspensionRecords(attempts: number): StepRecord[] {
-    const { token, history, hasProgress, ageMs, timeoutMs } = this.#ledger;
+    const { token, history, hasProgress, ageMs, timeoutMs, lastError } = this.#ledger;
     if (history.isStalled && !hasProgress) return [];
     const open = this.#execution().steps.filter(({ hasOutcome, child }) => !hasOutcome && child === undefined);
     const sagaTimeoutMs = (history.timeoutMs ?? timeoutMs) === timeoutMs ? undefined : timeoutMs;
+    // A claim that only woke up during a backoff has seen no error, and keeps the stored stack.
+    const stack = attempts === 0 ? '' : lastError === undefined ? history.stack : (storableStack(lastError) ?? '');
     const suspension: SuspensionRecord = {
       attempts,
       sagaTimeoutMs,
       childCheckAgeMs: this.#childCheckAgeMs,
+      stack: stack === history.stack ? undefined : stack,
       steps: open.map((step) => [step.label, storedProgress(step, ageMs)]),
     };
     return [{ name: `${SUSPENSION}${token}`, value: JSON.stringify(suspension) }];

@@ -235,6 +235,7 @@ export class SagaRun {
           await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.untilIdle()); // the pivot's result determines the decision
         if (ledger.state === 'open') return this.#abort(end.error);
         await execution.untilIdle();
+        ledger.lastError = end.error;
         const problem = `the transaction can no longer abort, but its function threw: ${fullReasonOf(end.error)}`;
         const { done } = await this.#finishEarly();
         return this.#release({ ...this.#schedule.retry(ledger.attempts + 1, problem), steps: done });

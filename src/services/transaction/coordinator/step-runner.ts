@@ -162,6 +162,7 @@ export class StepRunner {
     // That is not certain enough for a step that cannot be undone, so the effect is only lowered to `possible`.
     step.effect = greaterEffect(isRefusal && previousEffect === 'unanswered' ? 'possible' : previousEffect, effect);
     if (!isRefusal && this.#isStopped(step)) return (this.#failStopped(step), false);
+    ledger.lastError = error;
     step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
     if (this.#postponeIfStarting(step, error, isRefusal)) return false;
     if (++step.attempts >= maxAttempts || isRefusal) {

@@ -33,7 +33,7 @@ export type QueueAction =
   | { readonly type: 'unschedule'; readonly name: string }
   | { readonly type: 'show'; readonly id: string }
   | { readonly type: 'add'; readonly input: unknown; readonly options: JobOptions }
-  | { readonly type: 'pause' | 'resume' | 'retry-all' }
+  | { readonly type: 'pause' | 'resume' | 'retry-all' | 'run-now-all' }
   | { readonly type: JobChange; readonly ids: readonly string[] };
 
 /** The read-only subcommands that apply to one queue or to all. */
@@ -51,7 +51,7 @@ export type JobsCommand = { readonly json: boolean; readonly at: EngineLocation 
 
 type Values = ReturnType<typeof parseOptions<typeof JOBS_OPTIONS>>['values'];
 
-type Verb = Overview | 'move' | Exclude<QueueAction['type'], 'retry-all'>;
+type Verb = Overview | 'move' | Exclude<QueueAction['type'], 'retry-all' | 'run-now-all'>;
 
 /**
  * `verbs` gives each subcommand's operands: a description for errors, and the minimum and maximum count.
@@ -68,7 +68,7 @@ const GRAMMAR: Grammar<Verb> = {
     resume: ['QUEUE', 1, 1],
     retry: ['QUEUE, and either ids or --all', 1, Infinity],
     remove: ['QUEUE and ids', 2, Infinity],
-    'run-now': ['QUEUE and ids', 2, Infinity],
+    'run-now': ['QUEUE and ids, or QUEUE and --all', 1, Infinity],
     cancel: ['QUEUE and ids', 2, Infinity],
     clear: ['QUEUE and --state, such as --state waiting', 1, 1],
     schedules: ['one QUEUE at most', 0, 1],
@@ -81,7 +81,7 @@ const GRAMMAR: Grammar<Verb> = {
     unsafe: ['move'],
     state: ['list', 'clear'],
     limit: ['list'],
-    all: ['retry'],
+    all: ['retry', 'run-now'],
     create: ['add', 'pause'],
     id: ['add'],
     key: ['add', 'list'],
@@ -97,7 +97,8 @@ export function parseJobsCommand(args: readonly string[], environment: NodeJS.Pr
   if (values.help === true) return null;
   const [verb, operands] = parseVerb(GRAMMAR, parsed);
   const [queue, ...rest] = operands;
-  if (verb === 'retry' && rest.length > 0 === (values.all === true)) throw operandsError(GRAMMAR, verb, operands);
+  const takesAll = verb === 'retry' || verb === 'run-now';
+  if (takesAll && rest.length > 0 === (values.all === true)) throw operandsError(GRAMMAR, verb, operands);
   if (verb === 'clear' && values.state === undefined) throw operandsError(GRAMMAR, verb, operands);
   const common = { json: values.json ?? false, at: resolveEngineLocation(values, environment) };
   if (verb === 'queues' || verb === 'check' || verb === 'schedules') return { ...common, type: verb, queue };
@@ -127,8 +128,11 @@ function parseAction(type: Exclude<Verb, Overview | 'move'>, rest: readonly stri
     case 'pause':
     case 'resume':
       return { type };
+    case 'retry':
+    case 'run-now':
+      return values.all === true ? { type: `${type}-all` } : { type, ids: rest };
     default:
-      return values.all === true ? { type: 'retry-all' } : { type, ids: rest };
+      return { type, ids: rest };
   }
 }
 

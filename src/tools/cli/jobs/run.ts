@@ -1,3 +1,4 @@
+import { systemClock } from '../../../base/core/system.js';
 import { MAX_BATCH } from '../../../services/jobs/engine.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import {
@@ -7,6 +8,7 @@ import {
   missingJob,
   removeSchedule,
   retryDead,
+  runRetriesNow,
 } from '../../../services/jobs/operate.js';
 import { mostOverdue, problemsOf, type QueueReport } from '../../../services/jobs/problems.js';
 import type { Queue } from '../../../services/jobs/queue.js';
@@ -46,7 +48,7 @@ export async function runJobsCommand(command: JobsCommand | null, { out, error }
     }
     const { queue: name, mayBeNew, action } = command;
     const queue = mayBeNew ? jobs.queue(name) : await requireQueue(jobs, name, hintFor(action));
-    if (action.type !== 'list') await runAction(queue, action, print);
+    if (action.type !== 'list') await runAction(jobs, queue, action, print, error);
     else if (await list(queue, action, print))
       error(`quorate: there may be more than these ${action.limit}; raise --limit\n`);
     return 0;
@@ -133,9 +135,11 @@ async function list(
 }
 
 async function runAction(
+  jobs: Jobs,
   queue: Queue,
   action: Exclude<QueueAction, { type: 'list' }>,
   print: PrintResult,
+  error: Streams['error'],
 ): Promise<void> {
   const printDone = (data: object, text: string): void =>
     print([{ ok: true, queue: queue.name, ...data }], `${escapeControls(text)}\n`);
@@ -165,6 +169,10 @@ async function runAction(
       return printDone({ isPaused: false }, `${queue.name} is resumed`);
     case 'retry-all':
       return printCount({ retried: await retryDead(queue) });
+    case 'run-now-all': {
+      const onProgress = (text: string): void => error(`quorate: ${text}\n`);
+      return printCount({ advanced: await runRetriesNow(jobs, queue, { clock: systemClock, onProgress }) });
+    }
     case 'clear':
       return printCount({ removed: await queue.clear(action.state) });
     case 'unschedule':

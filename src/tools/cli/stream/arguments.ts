@@ -33,7 +33,7 @@ export type GroupAction = { readonly stream: string; readonly group: string; rea
   | { readonly type: 'seek'; readonly to: From }
   | { readonly type: 'dead'; readonly limit: number }
   | { readonly type: 'replay-dead'; readonly id: string | undefined }
-  | { readonly type: 'skip'; readonly partition: number; readonly offset: number }
+  | { readonly type: 'skip' | 'retry'; readonly partition: number; readonly offset: number }
 );
 
 type Action =
@@ -63,6 +63,7 @@ type Verb =
   | 'trim'
   | 'check'
   | 'skip'
+  | 'retry'
   | 'replay-dead';
 
 /**
@@ -82,9 +83,10 @@ const GRAMMAR: Grammar<Verb> = {
     trim: ['STREAM and PLACE', 2, 2],
     check: ['one STREAM at most', 0, 1],
     skip: ['STREAM, GROUP, PARTITION and OFFSET', 4, 4],
+    retry: ['STREAM, GROUP, PARTITION and OFFSET', 4, 4],
     'replay-dead': ['STREAM, GROUP and one ID at most', 2, 3],
   },
-  troubleshooting: ['check', 'skip', 'replay-dead'],
+  troubleshooting: ['check', 'skip', 'replay-dead', 'retry'],
   verbsByOption: {
     ...{ last: ['tail'], from: ['tail'], follow: ['tail'], partition: ['tail'] },
     ...{ limit: ['dead'], drop: ['dead'], create: ['seek', 'pause'] },
@@ -125,6 +127,7 @@ function parseAction(type: Verb, [stream, group, operand, offset]: readonly stri
     case 'replay-dead':
       return { type, ...names, id: operand };
     case 'skip':
+    case 'retry':
       return {
         type,
         ...names,

@@ -5,11 +5,12 @@ import { BACK_OFF } from '../../../services/engine-client/link.js';
 import { countBetween } from '../../../services/stream/count.js';
 import type { From } from '../../../services/stream/log.js';
 import { countStreams, requireGroup, requireStream, type StreamCounts } from '../../../services/stream/operate.js';
-import { replayDeadLetters, skipStuckRecord } from '../../../services/stream/repair.js';
+import { replayDeadLetters, retryStuckRecord, skipStuckRecord } from '../../../services/stream/repair.js';
 import type { Streams } from '../../../services/stream/streams.js';
 import { withEngine } from '../engines.js';
 import { helpText } from '../help.js';
 import { createPrinter, shutdownSignal, type Streams as Shell, type PrintResult } from '../shell.js';
+import { escapeControls } from '../terminal.js';
 import type { GroupAction, StreamCommand, TailAction } from './arguments.js';
 import { STREAM_ENGINES } from './connect.js';
 import { tail } from './tail.js';
@@ -150,6 +151,10 @@ async function runGroupAction(
         result.isDone ? 'has passed the record; see its dead letters' : `was asked to skip the record; ${PENDING_NOTE}`,
       );
     }
+    case 'retry': {
+      const result = await retryStuckRecord(stream, group.name, action);
+      return printDone(result, describeRetry(result));
+    }
     case 'replay-dead': {
       const result = await replayDeadLetters(stream, group.name, { id: action.id });
       const letters = `${result.replayed} dead ${result.replayed === 1 ? 'letter' : 'letters'}`;
@@ -172,4 +177,11 @@ async function runGroupAction(
         error(`quorate: these are the oldest ${letters.length} of ${dead}; for all, run ${tailCommand}\n`);
     }
   }
+}
+
+function describeRetry({ isDone, error }: Awaited<ReturnType<typeof retryStuckRecord>>): string {
+  if (!isDone) return `was asked to retry the record; ${PENDING_NOTE}`;
+  return error === undefined
+    ? 'has passed the record'
+    : `has retried the record, and is still stuck: ${escapeControls(error)}`;
 }

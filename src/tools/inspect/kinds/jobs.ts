@@ -13,6 +13,7 @@ import {
   LISTED_STATES,
   removeSchedule,
   retryDead,
+  runRetriesNow,
   describeTiming,
   type JobChange,
 } from '../../../services/jobs/operate.js';
@@ -104,7 +105,7 @@ export function jobsPart(jobs: Jobs, clock: Clock, hidesPayloads = false): Part 
     status: () => reader.status(),
     verdict: () => reader.verdict(),
     checks: { ready: async (signal) => void (await jobs.queue('quorate').get('ready', { signal })) },
-    commands: createCommands(jobs, () => reader.endCooldown()),
+    commands: createCommands(jobs, clock, () => reader.endCooldown()),
   };
 }
 
@@ -190,7 +191,7 @@ const ID: PartArgument = { type: 'text', description: 'the id of the job' };
 const SCHEDULE: PartArgument = { type: 'text', description: 'the name of the schedule' };
 const STATE: PartArgument = { type: 'text', description: 'which jobs to delete', choices: () => LISTED_STATES };
 
-function createCommands(jobs: Jobs, onChange: () => void): Readonly<Record<string, PartCommand>> {
+function createCommands(jobs: Jobs, clock: Clock, onChange: () => void): Readonly<Record<string, PartCommand>> {
   const command = (
     description: string,
     args: PartCommand['args'],
@@ -214,6 +215,11 @@ function createCommands(jobs: Jobs, onChange: () => void): Readonly<Record<strin
     })),
     remove: change('remove', 'Permanently deletes a job. If it is running, it is aborted.'),
     'run-now': change('run-now', 'Makes a waiting job due now. Its key, its children and the limits still apply.'),
+    'run-now-all': command(
+      'Makes all jobs that wait for a retry due now. Jobs that were added with a delay keep it.',
+      {},
+      async (queue, options) => ({ advanced: await runRetriesNow(jobs, queue, { ...options, clock }) }),
+    ),
     cancel: change('cancel', 'Stops a waiting or running job. It stays as a dead job, which you can retry.'),
     clear: command(
       'Permanently deletes all jobs of the queue in one state.',

@@ -15,7 +15,7 @@ import {
   requireStream,
   type StreamCounts,
 } from '../../../services/stream/operate.js';
-import { replayDeadLetters, skipStuckRecord } from '../../../services/stream/repair.js';
+import { replayDeadLetters, retryStuckRecord, skipStuckRecord } from '../../../services/stream/repair.js';
 import type { Stream } from '../../../services/stream/stream.js';
 import type { Streams } from '../../../services/stream/streams.js';
 import type { Part, PartArgument, PartCommand, Verdict } from '../part.js';
@@ -194,6 +194,12 @@ function createCommands(streams: Streams, onChange: () => void): Readonly<Record
       { partition: PARTITION, offset: OFFSET },
       ({ name }, options, { partition, offset }, stream) =>
         skipStuckRecord(stream, name, { ...options, partition: partition as number, offset: offset as number }),
+    ),
+    retry: command(
+      'Tries a stuck record now, instead of after its backoff.',
+      { partition: PARTITION, offset: OFFSET },
+      ({ name }, options, { partition, offset }, stream) =>
+        retryStuckRecord(stream, name, { ...options, partition: partition as number, offset: offset as number }),
     ),
   };
 }

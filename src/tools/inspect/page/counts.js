@@ -1,13 +1,16 @@
 /** Rendering helpers shared by the job, stream and transaction sections of the status page. */
 import { element } from './dom.js';
 import { commandButton } from './steer.js';
-import { duration, formatDateTime, round } from './words.js';
+import { duration, escapeId, formatDateTime, round } from './words.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {(command: string, values: Record<string, string>, label?: string) => HTMLElement | null} ButtonFactory */
 
 /** Counts older than this are shown with their age. */
 const FRESH_MS = 2000;
+
+/** How many dead jobs or dead letters the overview shows for each queue or group. */
+const DEAD_SAMPLES = 2;
 
 /**
  * Renders an engine's counts, or the reason why there are none.
@@ -52,6 +55,34 @@ export function renderTable(names, rows, notes = []) {
   return element('div', { class: 'wide' }, table);
 }
 
+/**
+ * Renders one problem of the overview, with the buttons that repair it.
+ *
+ * @param {readonly Child[]} sentence
+ * @param {...Child} buttons
+ */
+export function renderProblem(sentence, ...buttons) {
+  const actions = element('p', { class: 'actions' }, buttons);
+  return element('div', { class: 'problem' }, element('p', { class: 'stalled' }, sentence), actions);
+}
+
+/**
+ * Renders the dead jobs of a queue, or the dead letters of a group, as one problem of the overview.
+ *
+ * @param {readonly Child[]} sentence
+ * @param {readonly HTMLElement[]} samples
+ * @param {Child} button
+ */
+export function renderDeadProblem(sentence, samples, button) {
+  const text = element('div', {}, element('p', {}, sentence), samples.slice(0, DEAD_SAMPLES));
+  return element('div', { class: 'problem' }, text, element('p', { class: 'actions' }, button));
+}
+
+/** Formats a count with its noun, such as `2 attempts`. @param {number} count @param {string} noun */
+export function plural(count, noun) {
+  return `${round(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
 /** @param {number} count - how many rows are left out */
 export function renderMore(count) {
   return count > 0 && element('p', {}, `and ${round(count)} more`);
@@ -64,5 +95,5 @@ export function formatTimestamp(at) {
 
 /** @param {string} text - shown in full in a tooltip */
 export function shortened(text) {
-  return element('bdi', { class: 'short', title: text }, text);
+  return element('bdi', { class: 'short id', title: escapeId(text) }, escapeId(text));
 }

@@ -1,10 +1,24 @@
 /** The building blocks of the status page's lists and detail views. Each view has its address in the URL's query. */
-import { element } from './dom.js';
+import { element, renderId } from './dom.js';
 import { capitalize } from './words.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {Readonly<Record<string, string | null | undefined>>} Route */
 /** @typedef {{ route: Route, button: import('./counts.js').ButtonFactory }} ViewContext */
+
+/**
+ * A search result, as the page shows it.
+ *
+ * @typedef {object} Finding
+ * @property {string} noun - such as `Job in mail`
+ * @property {string} id
+ * @property {string} state
+ * @property {boolean} isProblem
+ * @property {readonly (string | false)[]} facts
+ * @property {string} error
+ * @property {string} stack
+ * @property {readonly Child[]} buttons
+ */
 
 /** Returns the query string of a view. @param {Route} route */
 export function urlOf(route) {
@@ -28,7 +42,7 @@ export function renderTitle(noun, name, ...buttons) {
   return element(
     'div',
     { class: 'title' },
-    element('h2', {}, `${noun} `, element('bdi', {}, name)),
+    element('h2', {}, `${noun} `, typeof name === 'string' ? renderId(name) : name),
     element('p', { class: 'actions' }, buttons),
   );
 }
@@ -63,14 +77,15 @@ export function renderText(heading, text) {
  *
  * @param {Route} route
  * @param {readonly string[]} states
+ * @param {Readonly<Record<string, string>>} [labels] - the names of the states, where they differ
  */
-export function renderStateFilter(route, states) {
+export function renderStateFilter(route, states, labels = {}) {
   const links = states.map((state) => {
     const attributes = {
       href: urlOf({ ...route, state, after: null }),
       'aria-current': state === route['state'] && 'page',
     };
-    return element('a', attributes, capitalize(state));
+    return element('a', attributes, capitalize(labels[state] ?? state));
   });
   return element('nav', { 'aria-label': 'States' }, links);
 }

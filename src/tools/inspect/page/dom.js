@@ -4,6 +4,11 @@
  * @typedef {Node | string | null | false | undefined} Child
  */
 
+import { escapeCharacter, escapeId } from './words.js';
+
+/** The characters that reorder the text after them. Even `<bdi>` does not contain them all. */
+const DIRECTION_CONTROLS = /[\u202a-\u202e\u2066-\u2069]/g;
+
 /**
  * Creates an element. An attribute set to `true` has no value; `null`, `false` and `undefined` omit it.
  *
@@ -19,8 +24,14 @@ export function element(tag, attributes = {}, ...children) {
     if (value !== null && value !== undefined && value !== false)
       created.setAttribute(name, value === true ? '' : `${value}`);
   }
-  for (const child of children.flat()) if (child) created.append(child);
+  for (const child of children.flat())
+    if (child) created.append(typeof child === 'string' ? child.replace(DIRECTION_CONTROLS, escapeCharacter) : child);
   return created;
+}
+
+/** Renders an id or a key, with its spaces and invisible characters. @param {string} id */
+export function renderId(id) {
+  return element('bdi', { class: 'id' }, escapeId(id));
 }
 
 /**
@@ -58,12 +69,13 @@ function patch(current, next) {
     if (current.nodeValue !== next.nodeValue) current.nodeValue = next.nodeValue;
     return;
   }
-  // Preserve `open`: the user decides whether a section is expanded.
-  const preserved = current instanceof HTMLDetailsElement ? ['open'] : [];
+  // Preserve `open`: the user decides whether a section is expanded, until the page changes its default.
+  const hasSameDefault = current.hasAttribute('data-open') === next.hasAttribute('data-open');
+  const preserved = current instanceof HTMLDetailsElement && hasSameDefault ? ['open'] : [];
   for (const { name } of [...current.attributes]) {
     if (!next.hasAttribute(name) && !preserved.includes(name)) current.removeAttribute(name);
   }
   for (const { name, value } of next.attributes)
-    if (current.getAttribute(name) !== value) current.setAttribute(name, value);
+    if (current.getAttribute(name) !== value && !preserved.includes(name)) current.setAttribute(name, value);
   patchChildren(current, next);
 }

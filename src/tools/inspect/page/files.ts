@@ -17,6 +17,8 @@ const files: Readonly<Record<string, { readonly type: string; readonly text: str
   '/streams.js': { type: SCRIPT, text: read('./streams.js') },
   '/transactions.js': { type: SCRIPT, text: read('./transactions.js') },
   '/views.js': { type: SCRIPT, text: read('./views.js') },
+  '/search.js': { type: SCRIPT, text: read('./search.js') },
+  '/problems.js': { type: SCRIPT, text: read('./problems.js') },
   '/details.js': { type: SCRIPT, text: read('./details.js') },
   '/counts.js': { type: SCRIPT, text: read('./counts.js') },
   '/steer.js': { type: SCRIPT, text: read('./steer.js') },

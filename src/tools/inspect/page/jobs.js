@@ -1,5 +1,15 @@
-import { element } from './dom.js';
-import { renderCounts, formatTimestamp, renderMore, buttonFactory, shortened, renderTable } from './counts.js';
+import { element, renderId } from './dom.js';
+import {
+  renderCounts,
+  formatTimestamp,
+  renderMore,
+  buttonFactory,
+  plural,
+  renderDeadProblem,
+  renderProblem,
+  shortened,
+  renderTable,
+} from './counts.js';
 import { link, renderFacts, renderPage, renderStateFilter, renderText, renderTitle } from './details.js';
 import { capitalize, duration, round } from './words.js';
 
@@ -10,8 +20,11 @@ import { capitalize, duration, round } from './words.js';
 
 const STATES = /** @type {const} */ (['waiting', 'delayed', 'running', 'done', 'dead']);
 
+/** With more schedules than this, their table is collapsed. */
+const VISIBLE_SCHEDULES = 5;
+
 /**
- * Renders the queues of a `Jobs`, with their problems, schedules, jobs and dead letters.
+ * Renders the queues of a `Jobs`, with their schedules and unfinished jobs.
  *
  * @param {string} name
  * @param {{ status: import('../kinds/jobs.js').JobsView, commands?: object }} part
@@ -21,28 +34,70 @@ export function renderJobs(name, { status, commands }) {
   const button = buttonFactory(name, commands);
   const context = { route: { part: name }, button };
   return renderCounts(status, 'queues', queues.length, [
-    queues.flatMap((queue) => renderProblems(queue, name)),
     renderTable(
       ['queue', 'waiting', 'delayed', 'oldest', 'running', 'done', 'dead', '', ''],
       queues.map((queue) => queueRow(queue, context)),
     ),
     renderMore(moreQueues),
     renderSchedules(queues, button),
-    queues.filter(({ deadLetters }) => deadLetters.length > 0).map((queue) => renderDeadLetters(queue, context)),
     queues.map((queue) => renderJobList(queue, context)),
   ]);
 }
 
 /**
- * @param {QueueView} queue
- * @param {string} part
+ * Renders the problems and the dead jobs of all queues.
+ *
+ * @param {import('../kinds/jobs.js').JobsView} status
+ * @param {ViewContext} context
  */
-function renderProblems({ name: queue, problems = [], failing, starved }, part) {
-  return problems.map(({ reason, message }) => {
-    const job = { failing, starved }[reason];
-    const details = job ? link({ part, view: 'job', queue, id: job.id }, 'Show the job') : null;
-    return element('p', { class: 'stalled' }, `${capitalize(message)}.`, details && [' ', details]);
+export function renderJobProblems({ queues }, context) {
+  const { route, button } = context;
+  return queues.flatMap((view) => {
+    const { name: queue, problems = [], failing, starved, blockedKey } = view;
+    const stalls = problems.map(({ reason, message }) => {
+      const job = { failing, starved }[reason];
+      const details = job
+        ? link({ ...route, view: 'job', queue, id: job.id }, 'Show the job')
+        : reason === 'blocked-key' && link({ view: 'find', id: blockedKey?.key }, 'Show its jobs');
+      return renderProblem(
+        [`${capitalize(message)}. `, details],
+        reason === 'failing' && runRetriesButton(queue, button),
+      );
+    });
+    return view.deadLetters.length > 0 ? [...stalls, renderDeadLetters(view, context)] : stalls;
   });
+}
+
+/**
+ * @param {string} queue
+ * @param {ButtonFactory} button
+ */
+function runRetriesButton(queue, button) {
+  return button('run-now-all', { queue }, 'Run all retries now');
+}
+
+/**
+ * @param {import('../views/jobs.js').JobMatch} match
+ * @param {ButtonFactory} button
+ * @returns {import('./details.js').Finding}
+ */
+export function describeJobMatch({ job, query: { queue = '' } }, button) {
+  const { id, state, attempts, isDelayed, waitsFor, runAt, finishedAt } = job;
+  const isFailing = state === 'waiting' && job.error !== '' && attempts > 0;
+  return {
+    noun: `Job in ${queue}`,
+    id,
+    state: isFailing ? 'failing' : isDelayed ? 'delayed' : state,
+    isProblem: isFailing || state === 'dead',
+    facts: [
+      attempts > 0 && plural(attempts, 'attempt'),
+      waitsFor && `waits for ${waitsFor}${isDelayed ? ` at ${formatTimestamp(runAt)}` : ''}`,
+      finishedAt !== null && `${state} since ${formatTimestamp(finishedAt)}`,
+    ],
+    error: state === 'done' ? '' : job.error,
+    stack: job.stack,
+    buttons: jobButtons(queue, job, button),
+  };
 }
 
 /**
@@ -69,12 +124,26 @@ function queueRow(queue, { route, button }) {
  * @param {QueueView} queue
  * @param {ViewContext} context
  */
-function renderJobList({ name: queue, jobs = [], running, waiting, done }, context) {
-  if (jobs.length === 0) return null;
-  const count = running + waiting + done;
-  const suffix = count > jobs.length ? `: ${jobs.length} of ${round(count)}` : '';
-  const title = link({ ...context.route, view: 'jobs', queue, state: jobs[0]?.state }, `Jobs in ${queue}`);
-  return element('div', {}, element('h3', {}, title, suffix), renderJobTable(queue, jobs, context));
+function renderJobList({ name: queue, jobs = [], running, waiting, problems = [] }, context) {
+  const unfinished = jobs.filter(({ state }) => state !== 'done');
+  if (unfinished.length === 0) return null;
+  const count = running + waiting;
+  const suffix = count > unfinished.length ? `: ${unfinished.length} of ${round(count)}` : '';
+  const retry = unfinished.find(({ isDelayed, error }) => isDelayed && error !== '');
+  // The list explains a blocked key, since it shows the job that holds the key.
+  const isOpen = problems.some(({ reason }) => reason === 'blocked-key');
+  return element(
+    'details',
+    { open: isOpen, 'data-open': isOpen },
+    element(
+      'summary',
+      {},
+      `Running and waiting in ${queue}${suffix}`,
+      retry && ['. Retrying after: ', element('bdi', {}, retry.error)],
+    ),
+    renderJobTable(queue, unfinished, context),
+    retry && runRetriesButton(queue, context.button),
+  );
 }
 
 /**
@@ -129,7 +198,9 @@ function renderSchedules(queues, button) {
     ]),
     ...(moreSchedules > 0 ? [[`and ${round(moreSchedules)} more`, queue]] : []),
   ]);
-  return rows.length > 0 && renderTable(['schedule', 'queue', 'when', 'last', 'next', 'missed', 'skipped', ''], rows);
+  if (rows.length === 0) return null;
+  const table = renderTable(['schedule', 'queue', 'when', 'last', 'next', 'missed', 'skipped', ''], rows);
+  return rows.length <= VISIBLE_SCHEDULES ? table : element('details', {}, element('summary', {}, 'Schedules'), table);
 }
 
 /**
@@ -138,21 +209,18 @@ function renderSchedules(queues, button) {
  */
 function renderDeadLetters({ name: queue, dead, deadLetters }, { route, button }) {
   const letters = deadLetters.map(({ id, key, attempts, finishedAt, input, error, stack }) => {
-    const facts = [
-      `${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`,
-      `dead since ${formatTimestamp(finishedAt)}`,
-      ...(key === null ? [] : [`key ${key}`]),
-    ];
+    const facts = `${plural(attempts, 'attempt')}, dead since ${formatTimestamp(finishedAt)}`;
     return element(
       'details',
       {},
-      element('summary', {}, element('bdi', {}, id), ': ', element('bdi', {}, error)),
+      element('summary', {}, renderId(key ?? id), ': ', element('bdi', {}, error)),
       element(
         'p',
         {},
         link({ ...route, view: 'job', queue, id }, 'Details'),
         ': ',
-        facts.join(', '),
+        facts,
+        key !== null && [', id ', renderId(id)],
         ' ',
         button('retry', { queue, id }),
         ' ',
@@ -161,9 +229,8 @@ function renderDeadLetters({ name: queue, dead, deadLetters }, { route, button }
       [input, stack || error].map((text) => text !== '' && element('pre', {}, text)),
     );
   });
-  const suffix = dead > letters.length ? `: the newest ${letters.length} of ${round(dead)}` : '';
-  const title = link({ ...route, view: 'jobs', queue, state: 'dead' }, `Dead in ${queue}`);
-  return element('div', {}, element('h3', {}, title, `${suffix} `, button('retry-all', { queue })), letters);
+  const count = link({ ...route, view: 'jobs', queue, state: 'dead' }, plural(dead, 'dead job'));
+  return renderDeadProblem([`The queue ${queue} has `, count, '.'], letters, button('retry-all', { queue }));
 }
 
 /**
@@ -174,8 +241,10 @@ function renderDeadLetters({ name: queue, dead, deadLetters }, { route, button }
  */
 export function renderJobPage({ jobs, next }, { route, button }) {
   const queue = `${route['queue']}`;
+  const retryAll = route['state'] === 'dead' ? button('retry-all', { queue }) : null;
+  const hasRetries = route['state'] === 'delayed' || jobs.some(({ isDelayed, attempts }) => isDelayed && attempts > 0);
   return [
-    renderTitle('Jobs in', queue, route['state'] === 'dead' && jobs.length > 0 && button('retry-all', { queue })),
+    renderTitle('Jobs in', queue, jobs.length > 0 && (hasRetries ? runRetriesButton(queue, button) : retryAll)),
     renderStateFilter(route, STATES),
     renderPage(route, jobs.length > 0 && renderJobTable(queue, jobs, { route, button }), next),
   ];
@@ -197,7 +266,7 @@ export function renderJob(job, { route: { part, queue }, button }) {
       State: job.isDelayed ? 'delayed' : state,
       'Waits for': job.waitsFor,
       Attempts: round(job.attempts),
-      Key: job.key,
+      Key: job.key !== null && link({ view: 'find', id: job.key }, renderId(job.key)),
       Priority: job.priority !== 0 && String(job.priority),
       Added: formatTimestamp(job.addedAt),
       Due: state === 'waiting' && formatTimestamp(job.runAt),

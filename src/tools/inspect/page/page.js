@@ -5,10 +5,12 @@
 import { renderMembers, renderQuotas, renderStore, renderVoters } from './cluster.js';
 import { element, show } from './dom.js';
 import { mergeEvents, MAX_EVENTS, addPeerEvents } from './events.js';
+import { problemsOf, renderProblems } from './problems.js';
+import { installSearch, renderSearchField } from './search.js';
 import { streamEvents, fetchJson, setToken, takeTokenFromUrl, Unauthorized } from './source.js';
 import { commandMenuButton, installCommandDialog } from './steer.js';
-import { headingOf, renderStatus } from './values.js';
-import { installSearch, invalidateView, loadView, renderSearchField, viewName } from './views.js';
+import { headingOf, knownKindOf, renderStatus } from './values.js';
+import { invalidateView, loadView, searchTerm, viewName } from './views.js';
 import { formatDateTime, formatTime } from './words.js';
 
 /** @typedef {import('../cluster.js').ClusterView} ClusterView */
@@ -24,6 +26,7 @@ const IDLE_REFRESH_MS = 5000;
 
 /** How many events are shown until the user expands the list. */
 const VISIBLE_EVENTS = 8;
+const VISIBLE_EVENTS_OF_PARTS = 3;
 
 const levels = /** @type {const} */ (['well', 'warning', 'down']);
 
@@ -79,8 +82,25 @@ function render(view) {
     more.join(' '),
     !view && renderProblemLinks(status),
   );
-  show(byId('find'), renderSearchField(status.parts));
-  show(byId('content'), view ?? [...clusters.map(renderCluster), eventList(), ...renderOtherParts(status, clusters)]);
+  show(byId('find'), renderSearchField(status.parts, searchTerm));
+  show(byId('content'), view ?? renderOverview(status, clusters));
+}
+
+/**
+ * Problems come first. The events explain a cluster's state, so they follow it; without a cluster they come last.
+ *
+ * @param {Status} status
+ * @param {readonly ClusterView[]} clusters
+ */
+function renderOverview(status, clusters) {
+  const [problems, others] = [renderProblems(status.parts), renderOtherParts(status, clusters)];
+  if (clusters.length === 0) return [problems, ...others, eventList(VISIBLE_EVENTS_OF_PARTS)];
+  const isWell = clusters.every(({ level }) => level === 'well');
+  const cluster = [
+    ...clusters.map(renderCluster),
+    eventList(problems && isWell ? VISIBLE_EVENTS_OF_PARTS : VISIBLE_EVENTS),
+  ];
+  return [problems, ...cluster, ...others];
 }
 
 /**
@@ -117,10 +137,10 @@ function announce(level, headline, more, links) {
   show(byId('verdict'), heading, more && element('p', {}, more), links);
 }
 
-/** Links to the sections that explain the headline. @param {Status} status */
+/** Links to the sections that explain the headline, unless the list of problems does. @param {Status} status */
 function renderProblemLinks({ parts }) {
   const links = Object.entries(parts)
-    .filter(([, { verdict }]) => verdict && verdict.level !== 'well')
+    .filter(([name, part]) => part.verdict && part.verdict.level !== 'well' && problemsOf(name, part).length === 0)
     .map(([name, part]) => element('a', { href: `#part-${name}` }, `${headingOf(name, part, parts)} ↓`));
   return links.length > 0 && element('nav', { 'aria-label': 'Problems' }, links);
 }
@@ -143,7 +163,8 @@ function needsPartName(part) {
   return clusters.length !== 1 || clusters[0]?.part !== part;
 }
 
-function eventList() {
+/** @param {number} visibleCount */
+function eventList(visibleCount) {
   const lines = mergeEvents(events, last?.status.member ?? '');
   if (lines.length === 0) return null;
   const item = (/** @type {(typeof lines)[number]} */ { at, message, part, members }) => {
@@ -156,12 +177,12 @@ function eventList() {
       where !== '' && element('small', {}, where),
     );
   };
-  const older = lines.slice(VISIBLE_EVENTS);
+  const older = lines.slice(visibleCount);
   return element(
     'section',
     { class: 'events' },
     element('h2', {}, 'Last events'),
-    element('ol', {}, lines.slice(0, VISIBLE_EVENTS).map(item)),
+    element('ol', {}, lines.slice(0, visibleCount).map(item)),
     older.length > 0 &&
       element(
         'details',
@@ -184,13 +205,18 @@ function renderOtherParts({ parts }, clusters) {
     const isEmpty = Array.isArray(status) && status.length === 0;
     return !isEmpty && !clusters.some(({ part }) => part === name);
   };
+  const hasWork = Object.values(parts).some(knownKindOf);
   return Object.entries(parts)
     .filter(([name, part]) => isShown(name, part))
     .map(([name, part]) => {
       const content = part.error ? element('p', { class: 'error' }, part.error.message) : renderStatus(name, part);
       const head = element('h2', {}, headingOf(name, part, parts), ' ', commandMenuButton(name, { [name]: part }, ''));
+      const isMinor = hasWork && part.kind === 'process' && !part.error;
+      const body = isMinor
+        ? element('details', {}, element('summary', {}, 'Version, memory and CPU time'), content)
+        : content;
       const hasWideTable = [...content.querySelectorAll('tr')].some((row) => row.children.length > 4);
-      return element('section', { id: `part-${name}`, class: hasWideTable ? 'wide-part' : null }, head, content);
+      return element('section', { id: `part-${name}`, class: hasWideTable ? 'wide-part' : null }, head, body);
     });
 }
 

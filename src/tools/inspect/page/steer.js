@@ -4,7 +4,7 @@
  */
 import { element, show } from './dom.js';
 import { sendCommand } from './source.js';
-import { capitalize, toWords } from './words.js';
+import { capitalize, escapeId, toWords } from './words.js';
 
 /**
  * A command as the server describes it.
@@ -78,8 +78,11 @@ export function installCommandDialog() {
     if (steer === undefined) return;
     const { parts = {}, path = '' } = targets.get(steer) ?? {};
     if (command === undefined) showCommandList(dialog, steer);
-    else showCommandForm(dialog, steer, command, parts[steer].commands[command], `${path}commands/${steer}/${command}`);
-    for (const input of dialog.querySelectorAll('input')) input.value = JSON.parse(values)[input.name] ?? input.value;
+    else {
+      const url = `${path}commands/${steer}/${command}`;
+      const given = { values: JSON.parse(values), label: /** @type {HTMLElement} */ (target).textContent ?? '' };
+      showCommandForm(dialog, steer, command, parts[steer].commands[command], url, given);
+    }
     dialog.showModal();
   });
 }
@@ -118,11 +121,12 @@ function showCommandList(dialog, name) {
  * @param {string} command
  * @param {Command} described
  * @param {string} path
+ * @param {{ values: Record<string, string>, label: string }} [given] - set if a button has opened this command directly
  */
-function showCommandForm(dialog, name, command, { description, args }, path) {
-  const actionLabel = capitalize(toWords(command));
-  const back = element('button', { type: 'button' }, 'Back');
-  back.addEventListener('click', () => showCommandList(dialog, name));
+function showCommandForm(dialog, name, command, { description, args }, path, given) {
+  const actionLabel = given?.label ?? capitalize(toWords(command));
+  const back = element('button', { type: 'button' }, given ? 'Close' : 'Back');
+  back.addEventListener('click', () => (given ? dialog.close() : showCommandList(dialog, name)));
   const submit = element('button', { type: 'submit', class: 'go' }, actionLabel);
   const result = element('p', { role: 'status' });
   const form = element(
@@ -132,10 +136,12 @@ function showCommandForm(dialog, name, command, { description, args }, path) {
     result,
     element('p', { class: 'end' }, back, submit),
   );
+  for (const input of form.querySelectorAll('input'))
+    if (input.type !== 'checkbox') input.defaultValue = escapeId(given?.values[input.name] ?? '');
   const offerOverrides = setUpOverrides(form, args, submit);
   form.addEventListener('submit', async (event) => {
     event.preventDefault();
-    const values = valuesOf(form, args);
+    const values = valuesOf(form, args, given?.values ?? {});
     submit.disabled = true;
     show(result, 'Running …');
     const { outcome, error, result: value } = await sendCommand(path, values);
@@ -197,14 +203,16 @@ function setUpOverrides(form, args, submit) {
 }
 
 /**
- * Describes the result of `skip` or `replay-dead`. Stream consumers carry these commands out later, so they may be
- * unfinished or may leave dead letters. Returns `null` if a plain "Done" is accurate.
+ * Describes the result of a repair. Stream consumers carry their commands out later, so these may be unfinished, or
+ * may fail again. Returns `null` if a plain "Done" is accurate.
  *
  * @param {string} command
  * @param {any} result
  */
 function describeRepair(command, result) {
-  if (command !== 'skip' && command !== 'replay-dead') return null;
+  if (command === 'run-now-all' && result) return `Done. Retries that are due now: ${result.advanced}.`;
+  if (!['skip', 'retry', 'replay-dead'].includes(command)) return null;
+  if (result?.isDone && result.error !== undefined) return `The record has failed again: ${result.error}`;
   if (result?.isDone === false) return 'Requested. No consumer has finished it yet.';
   return result?.dead > 0 ? `Tried ${result.replayed} again. Dead letters that remain: ${result.dead}.` : null;
 }
@@ -242,14 +250,16 @@ function field([name, { type, description, optional = false, choices, min, max, 
 /**
  * @param {HTMLFormElement} form
  * @param {Record<string, Argument>} args
+ * @param {Record<string, string>} given - the prefilled values, which an input cannot hold if they have line breaks
  */
-function valuesOf(form, args) {
+function valuesOf(form, args, given) {
   const entries = Object.entries(args).map(([name, { type }]) => {
     const input = /** @type {HTMLInputElement} */ (form.elements.namedItem(name));
     if (input.disabled) return [name, undefined];
     if (type === 'boolean') return [name, input.checked];
     if (input.value === '') return [name, undefined];
-    return [name, type === 'number' ? Number(input.value) : input.value];
+    const text = Object.hasOwn(given, name) && input.value === input.defaultValue ? given[name] : input.value;
+    return [name, type === 'number' ? Number(text) : text];
   });
   return Object.fromEntries(entries);
 }

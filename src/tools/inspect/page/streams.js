@@ -1,5 +1,15 @@
-import { element } from './dom.js';
-import { renderCounts, formatTimestamp, renderMore, buttonFactory, renderTable, shortened } from './counts.js';
+import { element, renderId } from './dom.js';
+import {
+  renderCounts,
+  formatTimestamp,
+  renderMore,
+  buttonFactory,
+  plural,
+  renderDeadProblem,
+  renderProblem,
+  renderTable,
+  shortened,
+} from './counts.js';
 import { link, renderFacts, renderPage, renderText, renderTitle } from './details.js';
 import { bytes, duration, round } from './words.js';
 
@@ -8,7 +18,7 @@ import { bytes, duration, round } from './words.js';
 /** @typedef {import('./details.js').ViewContext} ViewContext */
 
 /**
- * Renders the status page's section for streams, with their consumer groups and their dead letters.
+ * Renders the status page's section for streams, with their consumer groups.
  *
  * @param {string} name
  * @param {{ status: StreamsView, commands?: object }} part
@@ -17,7 +27,6 @@ export function renderStreams(name, { status, commands }) {
   const { streams, groups, moreStreams, moreGroups } = status;
   const context = { route: { part: name }, button: buttonFactory(name, commands) };
   return renderCounts(status, 'streams', streams.length, [
-    groups.map((group) => renderStuck(group, name)),
     renderTable(['stream', 'partitions', 'records', 'size', 'keeps'], streams.map(streamRow)),
     renderMore(moreStreams),
     groups.length > 0 &&
@@ -26,8 +35,6 @@ export function renderStreams(name, { status, commands }) {
         groups.map((group) => groupRow(group, context)),
       ),
     renderMore(moreGroups),
-    groups.map(renderPartitions),
-    groups.filter(({ deadLetters }) => deadLetters.length > 0).map((group) => renderDeadLetters(group, context)),
   ]);
 }
 
@@ -43,13 +50,58 @@ function streamRow({ name, versioned, partitions, records, bytes: size, maxBytes
 }
 
 /**
- * @param {GroupView} status
- * @param {string} part
+ * Renders the stuck records and the dead letters of all groups.
+ *
+ * @param {StreamsView} status
+ * @param {ViewContext} context
  */
-function renderStuck({ group, stream, stuck: [record] = [] }, part) {
-  if (record === undefined) return null;
-  const problem = `The group ${group} of ${stream} is stuck in partition ${record.partition}: ${record.error} `;
-  return element('p', { class: 'stalled' }, problem, link({ part, view: 'group', stream, group }, 'Show the record'));
+export function renderStreamProblems({ groups }, context) {
+  return groups.flatMap((status) => {
+    const { group, stream, isTrimmed, stuck: [record] = [], deadLetters } = status;
+    const subject = `The group ${group} of ${stream}`;
+    const details = (/** @type {string} */ label) => link({ ...context.route, view: 'group', stream, group }, label);
+    return [
+      isTrimmed && renderProblem([`${subject} has lost records to retention. `, details('Show the group')]),
+      record &&
+        renderProblem(
+          [
+            `${subject} is stuck in partition ${record.partition}: `,
+            element('bdi', {}, record.error),
+            ' ',
+            details('Show the record'),
+          ],
+          ...stuckButtons({ stream, group }, record, context.button),
+        ),
+      deadLetters.length > 0 && renderDeadLetters(status, context),
+    ].filter(Boolean);
+  });
+}
+
+/**
+ * @param {{ stream: string, group: string }} names
+ * @param {NonNullable<GroupView['stuck']>[number]} record
+ * @param {ViewContext['button']} button
+ */
+function stuckButtons(names, { partition, offset, canSkip }, button) {
+  const values = { ...names, partition: String(partition), offset: String(offset) };
+  return [button('retry', values, 'Retry now'), canSkip && button('skip', values)];
+}
+
+/**
+ * @param {import('../views/streams.js').RecordMatch} match
+ * @param {ViewContext['button']} button
+ * @returns {import('./details.js').Finding}
+ */
+export function describeRecordMatch(match, button) {
+  const { stream = '', group = '' } = match.query;
+  const { id, attempts, error, stack } = 'stuck' in match ? match.stuck : match.letter;
+  const common = { noun: `Record in ${group} of ${stream}`, id, isProblem: true, error, stack };
+  if ('stuck' in match) {
+    const facts = [plural(attempts, 'attempt'), `failing since ${formatTimestamp(match.stuck.since)}`];
+    return { ...common, state: 'stuck', facts, buttons: stuckButtons({ stream, group }, match.stuck, button) };
+  }
+  const facts = [plural(attempts, 'attempt'), `dead since ${formatTimestamp(match.letter.deadAt)}`];
+  return { ...common, state: 'dead letter', facts, buttons: [button('replay-dead', { stream, group, id }, 'Replay')] };
 }
 
 /**
@@ -78,17 +130,6 @@ function groupButtons({ stream, group, isPaused }, button) {
   return [button(isPaused ? 'resume' : 'pause', { stream, group }), ' ', button('seek', { stream, group })];
 }
 
-/** @param {GroupView} status */
-function renderPartitions({ group, stream, members, partitions }) {
-  return element(
-    'details',
-    {},
-    element('summary', {}, `Partitions of ${group} of ${stream}, by lag`),
-    element('p', {}, 'Consumers: ', element('bdi', {}, members.join(', ') || 'none')),
-    renderPartitionTable(partitions),
-  );
-}
-
 /** @param {GroupView['partitions']} partitions */
 function renderPartitionTable(partitions) {
   const rows = partitions.map(({ partition, offset, end, lag, owner, isTrimmed }) => [
@@ -108,28 +149,28 @@ function renderDeadLetters({ group, stream, dead, deadLetters }, { route, button
   const letters = deadLetters.map(({ id, key, partition, offset, attempts, deadAt, data, headers, error }) => {
     const facts = [
       `offset ${offset} of partition ${partition}`,
-      `${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`,
+      plural(attempts, 'attempt'),
       `dead since ${formatTimestamp(deadAt)}`,
-      ...(key === null ? [] : [`key ${key}`]),
     ];
     return element(
       'details',
       { class: 'dead' },
-      element('summary', {}, element('bdi', {}, id), ': ', element('bdi', {}, error)),
+      element('summary', {}, renderId(key ?? id), ': ', element('bdi', {}, error)),
       element(
         'p',
         {},
         link({ ...route, view: 'dead-letter', stream, group, id }, 'Details'),
-        `: ${facts.join(', ')} `,
+        `: ${facts.join(', ')}`,
+        key !== null && [', id ', renderId(id)],
+        ' ',
         button('replay-dead', { stream, group, id }, 'Replay'),
       ),
       [data, headers === '{}' ? '' : headers, error].map((text) => text !== '' && element('pre', {}, text)),
     );
   });
-  const suffix = dead > letters.length ? `: the oldest ${letters.length} of ${round(dead)}` : '';
-  const title = link({ ...route, view: 'dead-letters', stream, group }, `Dead in ${group} of ${stream}`);
+  const count = link({ ...route, view: 'dead-letters', stream, group }, plural(dead, 'dead letter'));
   const replay = button('replay-dead', { stream, group }, 'Replay all');
-  return element('div', {}, element('h3', {}, title, `${suffix} `, replay), letters);
+  return renderDeadProblem([`The group ${group} of ${stream} has `, count, '.'], letters, replay);
 }
 
 /**
@@ -140,26 +181,27 @@ function renderDeadLetters({ group, stream, dead, deadLetters }, { route, button
  */
 export function renderGroup(status, { route, button }) {
   const { stream, group, isPaused, members, lag, dead, stuck } = status;
-  const records = stuck.flatMap(({ id, key, partition, offset, attempts, since, error, data, headers, canSkip }) => {
-    const position = { partition: String(partition), offset: String(offset) };
+  const records = stuck.flatMap((record) => {
+    const { id, key, partition, offset, attempts, since, error, stack, data, headers } = record;
     return [
-      renderTitle('Stuck on record', id, canSkip && button('skip', { stream, group, ...position })),
+      renderTitle('Stuck on record', id, ...stuckButtons({ stream, group }, record, button)),
       renderFacts({
-        Partition: position.partition,
-        Offset: position.offset,
-        Key: key,
+        Partition: String(partition),
+        Offset: String(offset),
+        Key: key !== null && link({ view: 'find', id: key }, renderId(key)),
         Attempts: round(attempts),
         'Failing since': formatTimestamp(since),
       }),
       renderText('Last error', error),
       renderText('Data', data),
       renderText('Headers', headers ?? ''),
+      renderText('Stack trace', stack),
     ];
   });
   return [
     renderTitle('Group', `${group} of ${stream}${isPaused ? ' (paused)' : ''}`, ...groupButtons(status, button)),
     renderFacts({
-      Consumers: round(members.length),
+      Consumers: element('bdi', {}, members.join(', ') || 'none'),
       Lag: round(lag),
       'Dead letters': link({ ...route, view: 'dead-letters' }, round(dead)),
     }),
@@ -209,7 +251,7 @@ export function renderDeadLetterPage({ letters, next }, { route, button }) {
  * @param {ViewContext} context
  */
 export function renderDeadLetter(
-  { id, key, partition, offset, attempts, deadAt, error, data, headers },
+  { id, key, partition, offset, attempts, deadAt, error, stack, data, headers },
   { route, button },
 ) {
   const [stream, group] = [`${route['stream']}`, `${route['group']}`];
@@ -219,12 +261,13 @@ export function renderDeadLetter(
       Group: link({ ...route, view: 'dead-letters', id: null }, `${group} of ${stream}`),
       Partition: String(partition),
       Offset: String(offset),
-      Key: key,
+      Key: key !== null && link({ view: 'find', id: key }, renderId(key)),
       Attempts: round(attempts),
       'Dead since': formatTimestamp(deadAt),
     }),
     renderText('Error', error),
     renderText('Data', data),
     renderText('Headers', headers),
+    renderText('Stack trace', stack),
   ];
 }

@@ -1,6 +1,15 @@
-import { renderCounts, formatTimestamp, renderMore, buttonFactory, shortened, renderTable } from './counts.js';
+import {
+  renderCounts,
+  formatTimestamp,
+  renderMore,
+  buttonFactory,
+  plural,
+  renderProblem,
+  shortened,
+  renderTable,
+} from './counts.js';
 import { link, renderFacts, renderPage, renderStateFilter, renderText, renderTitle } from './details.js';
-import { element } from './dom.js';
+import { element, renderId } from './dom.js';
 import { capitalize, duration, round } from './words.js';
 
 /** @typedef {import('../kinds/transactions.js').TransactionsView} TransactionsView */
@@ -8,16 +17,23 @@ import { capitalize, duration, round } from './words.js';
 /** @typedef {import('../views/transactions.js').TransactionRow} TransactionRow */
 /** @typedef {import('./details.js').ViewContext} ViewContext */
 
-const STATES = ['stuck', 'open', 'committing', 'aborting', 'committed', 'aborted'];
+const FILTERS = ['stuck', 'active', 'aborting', 'committed', 'aborted'];
+
+/** The page's words for the store's states. A saga is `committing` once it cannot abort, even while it waits. */
+const LABELS = { active: 'running or waiting', aborting: 'compensating', committed: 'completed' };
+
+/** How many sagas the overview lists. */
+const VISIBLE_SAGAS = 3;
 
 /**
- * Renders a store's open transactions: totals per saga, then the stuck and the oldest transactions.
+ * Renders a store's open transactions: totals per saga, then the oldest that are not stuck.
  *
  * @param {string} part
  * @param {{ status: { store: TransactionsView }, commands?: object }} described
  */
 export function renderTransactions(part, { status: { store }, commands }) {
-  const { counts, transactions } = store;
+  const { counts } = store;
+  const transactions = store.transactions.filter(({ problem }) => problem === null).slice(0, VISIBLE_SAGAS);
   const totals = counts.map(({ name: saga, open, waiting = 0, stuck, oldestMs, overdueMs }) => [
     saga,
     ...[open, waiting, stuck].map(round),
@@ -26,26 +42,65 @@ export function renderTransactions(part, { status: { store }, commands }) {
   ]);
   const context = { route: { part }, button: buttonFactory(part, commands) };
   return [
-    renderStateFilter({ part, view: 'transactions' }, STATES),
-    renderCounts(store, 'open transactions', totals.length, [
-      renderProblems(transactions, part),
-      renderTable(['saga', 'open', 'waiting', 'stuck', 'oldest', 'overdue'], totals),
-      renderTransactionTable(transactions, context, Date.now() - store.ageMs),
-      renderMore(counts.reduce((sum, { open }) => sum + open, 0) - transactions.length),
+    renderStateFilter({ part, view: 'transactions' }, FILTERS, LABELS),
+    renderCounts(store, 'unfinished sagas', totals.length, [
+      renderTable(['saga', 'unfinished', 'waiting', 'stuck', 'oldest', 'overdue'], totals),
+      transactions.length > 0 && renderTransactionTable(transactions, context, Date.now() - store.ageMs),
+      renderMore(counts.reduce((sum, { open, stuck }) => sum + open - stuck, 0) - transactions.length),
     ]),
   ];
 }
 
 /**
- * @param {readonly TransactionRow[]} transactions
- * @param {string} part
+ * Renders the stuck sagas.
+ *
+ * @param {{ store: TransactionsView }} status
+ * @param {ViewContext} context
  */
-function renderProblems(transactions, part) {
-  return transactions.map(
-    ({ id, problem }) =>
-      problem !== null &&
-      element('p', { class: 'stalled' }, link({ part, view: 'transaction', id }, id), ` needs attention: ${problem}`),
-  );
+export function renderSagaProblems({ store: { transactions, counts } }, { route, button }) {
+  const stuck = transactions.filter(({ problem }) => problem !== null);
+  const total = counts.reduce((sum, count) => sum + count.stuck, 0);
+  const all = link({ ...route, view: 'transactions', state: 'stuck' }, plural(total, 'saga'));
+  const shown = stuck.slice(0, VISIBLE_SAGAS).map((transaction) => {
+    const { id, problem } = transaction;
+    const sentence = [
+      link({ ...route, view: 'transaction', id }, renderId(id)),
+      ' needs attention: ',
+      element('bdi', {}, problem),
+    ];
+    return renderProblem(sentence, ...transactionButtons(transaction, button));
+  });
+  return total > VISIBLE_SAGAS ? [...shown, renderProblem(['In total, ', all, ' need attention.'])] : shown;
+}
+
+/**
+ * @param {import('../views/transactions.js').SagaMatch} match
+ * @param {ViewContext['button']} button
+ * @returns {import('./details.js').Finding}
+ */
+export function describeSagaMatch({ saga }, button) {
+  const { id, name, attempts, problem, stack } = saga;
+  const wait = describeWait(saga, Date.now());
+  return {
+    noun: `Saga ${name}`,
+    id,
+    state: describeState(saga),
+    isProblem: problem !== null || (attempts > 0 && saga.dueInMs !== null),
+    facts: [attempts > 0 && plural(attempts, 'failed attempt'), wait && `waits for ${wait}`],
+    error: problem ?? (attempts > 0 ? stack.replace(/\n.*/s, '') : ''),
+    stack,
+    buttons: transactionButtons(saga, button),
+  };
+}
+
+/** Says what a saga is doing. @param {TransactionRow} transaction */
+function describeState({ state, problem, attempts, waits, openChildren, owner }) {
+  if (state === 'committed') return LABELS.committed;
+  if (state === 'aborted') return state;
+  if (state === 'aborting') return problem === null ? LABELS.aborting : 'stuck compensating';
+  if (problem !== null) return 'stuck';
+  if (attempts > 0) return 'retrying';
+  return waits || openChildren || owner === null ? 'waiting' : 'running';
 }
 
 /**
@@ -53,22 +108,21 @@ function renderProblems(transactions, part) {
  * @param {ViewContext} context
  * @param {number} readAt
  */
-function renderTransactionTable(transactions, { route: { part, view }, button }, readAt) {
-  // The overview already lists the problems above the table, so only list views add them to the rows.
-  const notes = view ? transactions.map(({ problem }) => problem ?? '') : [];
+function renderTransactionTable(transactions, { route: { part }, button }, readAt) {
+  const notes = transactions.map(({ problem }) => problem ?? '');
   const rows = transactions.map((transaction) => {
-    const { id, name: saga, state, ageMs, attempts } = transaction;
+    const { id, name: saga, ageMs, attempts } = transaction;
     return [
       link({ part, view: 'transaction', id }, shortened(id)),
       saga,
-      state,
+      describeState(transaction),
       duration(ageMs),
       round(attempts),
       describeWait(transaction, readAt),
       ...transactionButtons(transaction, button),
     ];
   });
-  return renderTable(['transaction', 'saga', 'state', 'age', 'attempts', 'waits for', '', ''], rows, notes);
+  return renderTable(['id', 'saga', 'state', 'age', 'attempts', 'waits for', '', ''], rows, notes);
 }
 
 /**
@@ -106,7 +160,7 @@ export function renderTransactionPage({ transactions, next }, context) {
   const { route } = context;
   return [
     renderTitle('Sagas', ''),
-    renderStateFilter(route, STATES),
+    renderStateFilter(route, FILTERS, LABELS),
     renderPage(route, transactions.length > 0 && renderTransactionTable(transactions, context, Date.now()), next),
   ];
 }
@@ -125,8 +179,11 @@ export function renderTransaction(transaction, { route: { part }, button }) {
     renderTitle('Saga', id, ...transactionButtons(transaction, button)),
     renderFacts({
       Name: name,
-      State: link({ part, view: 'transactions', state }, state),
-      Parent: parent !== undefined && link({ part, view: 'transaction', id: parent.id }, parent.id),
+      State: link(
+        { part, view: 'transactions', state: FILTERS.includes(state) ? state : 'active' },
+        describeState(transaction),
+      ),
+      Parent: parent !== undefined && link({ part, view: 'transaction', id: parent.id }, renderId(parent.id)),
       Started: formatTimestamp(startedAt),
       'Waits for': describeWait(transaction, Date.now()),
       'Failed attempts': attempts > 0 && round(attempts),
@@ -140,6 +197,7 @@ export function renderTransaction(transaction, { route: { part }, button }) {
       : element('p', { class: 'none' }, 'No steps are stored.'),
     renderText('Input', transaction.input),
     renderText('Result', transaction.result),
+    renderText('Stack trace', transaction.stack),
   ];
 }
 

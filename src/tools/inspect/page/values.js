@@ -28,6 +28,17 @@ export function headingOf(name, { kind }, all) {
 }
 
 /**
+ * Returns a part's kind if it is jobs, streams or sagas. The status is checked too, since a custom part may use any kind.
+ *
+ * @param {{ kind: string, status: any }} part
+ */
+export function knownKindOf({ kind, status }) {
+  if (kind === 'jobs' && Array.isArray(status?.queues) && 'moreQueues' in status) return kind;
+  if (kind === 'streams' && Array.isArray(status?.streams) && 'moreGroups' in status) return kind;
+  return kind === 'transactions' && Array.isArray(status?.store?.counts) ? kind : null;
+}
+
+/**
  * Renders the status of a part, below its heading.
  *
  * @param {string} name
@@ -35,15 +46,17 @@ export function headingOf(name, { kind }, all) {
  */
 export function renderStatus(name, part) {
   const { kind, status } = part;
-  if (kind === 'jobs' && Array.isArray(status?.queues) && 'moreQueues' in status) return renderJobs(name, part);
-  if (kind === 'streams' && Array.isArray(status?.streams) && 'moreGroups' in status) return renderStreams(name, part);
-  if (kind === 'transactions' && Array.isArray(status?.store?.counts)) {
+  const knownKind = knownKindOf(part);
+  if (knownKind === 'jobs') return renderJobs(name, part);
+  if (knownKind === 'streams') return renderStreams(name, part);
+  if (knownKind === 'transactions') {
     const { store: _, ...localStatus } = status;
     return element(
       'div',
       {},
       renderTransactions(name, part),
-      Object.keys(localStatus).length > 0 && [element('h3', {}, 'In this process'), renderValue(localStatus)],
+      Object.keys(localStatus).length > 0 &&
+        element('details', {}, element('summary', {}, 'In this process'), renderValue(localStatus)),
     );
   }
   if (kind === 'coordination' && Array.isArray(status?.locks) && Array.isArray(status.services)) {

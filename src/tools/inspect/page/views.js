@@ -1,8 +1,9 @@
 /** Loads and renders the view that the page's URL names: a list, one item, or the result of a search. */
 import { buttonFactory } from './counts.js';
-import { link, renderTitle, urlOf } from './details.js';
+import { urlOf } from './details.js';
 import { element } from './dom.js';
 import { renderJob, renderJobPage } from './jobs.js';
+import { search } from './search.js';
 import { fetchJson } from './source.js';
 import { setCommandTarget } from './steer.js';
 import { renderDeadLetter, renderDeadLetterPage, renderGroup } from './streams.js';
@@ -32,29 +33,15 @@ export const viewName =
 /** The cached content of the current view. @type {Child[] | null} */
 let content = null;
 
-/** Makes the next {@link loadView} read from the server. */
+/** The id or key that the current view searches for. */
+export const searchTerm = viewName === 'find' && (route['id'] ?? '');
+
+/** How many of the next polls read the view again. */
+let staleReads = 0;
+
+/** Makes {@link loadView} read from the server: at once, and again when workers have acted on the command. */
 export function invalidateView() {
-  content = null;
-}
-
-/** The names of the parts that can find an id. @param {Record<string, any>} parts */
-function searchableParts(parts) {
-  return Object.keys(parts).filter((name) => ['jobs', 'streams', 'transactions'].includes(parts[name].kind));
-}
-
-/** @param {Record<string, any>} parts */
-export function renderSearchField(parts) {
-  const input = { type: 'search', 'aria-label': 'Find by id', placeholder: 'Job, saga or dead letter id' };
-  return searchableParts(parts).length > 0 && [element('input', input), element('button', {}, 'Find')];
-}
-
-/** @param {HTMLFormElement} form */
-export function installSearch(form) {
-  form.addEventListener('submit', (event) => {
-    event.preventDefault();
-    const id = form.querySelector('input')?.value.trim();
-    if (id) location.assign(urlOf({ view: 'find', id }));
-  });
+  staleReads = 2;
 }
 
 /**
@@ -71,8 +58,10 @@ export async function loadView(parts) {
       children,
     );
   try {
-    if (content === null || viewName in liveViews)
-      content = await (viewName === 'find' ? search(parts) : readView(parts));
+    if (content === null || viewName in liveViews || staleReads > 0) {
+      staleReads = Math.max(staleReads - 1, 0);
+      content = await (searchTerm === false ? readView(parts) : search(parts, searchTerm));
+    }
     return section(content).cloneNode(true);
   } catch (error) {
     return section([renderError(error)]);
@@ -88,29 +77,7 @@ async function readView(parts) {
   return render(data, { route, button: buttonFactory(part, parts[part].commands) });
 }
 
-/** Asks each part for the id, and opens a single match at once. @param {Record<string, any>} parts */
-async function search(parts) {
-  const { id } = route;
-  const links = [];
-  const searchProblems = [];
-  for (const part of searchableParts(parts)) {
-    try {
-      /** @type {import('../views/view.js').SearchResult} */
-      const { matches, isComplete } = await fetchJson(`views/${part}/find${urlOf({ id })}`);
-      links.push(...matches.map(({ title, query }) => link({ part, ...query }, title)));
-      if (!isComplete)
-        searchProblems.push(element('p', { class: 'stalled' }, `There is too much in ${part} to search it all.`));
-    } catch (error) {
-      searchProblems.push(renderError(error, `the search in ${part} failed: `));
-    }
-  }
-  if (links[0] && links.length === 1 && searchProblems.length === 0) location.replace(links[0].href);
-  const items = links.map((match) => element('li', {}, match));
-  const none = element('p', { class: 'none' }, 'No job, saga or dead letter was found with this id.');
-  return [renderTitle('Results for', id), items.length > 0 ? element('ul', {}, items) : none, ...searchProblems];
-}
-
 /** @param {unknown} error */
-function renderError(error, prefix = '') {
-  return element('p', { class: 'error' }, `${capitalize(prefix + /** @type {Error} */ (error).message)}.`);
+function renderError(error) {
+  return element('p', { class: 'error' }, `${capitalize(/** @type {Error} */ (error).message)}.`);
 }

@@ -84,3 +84,16 @@ export function formatDateTime(at) {
   if (date.toDateString() === new Date().toDateString()) return formatTime(at);
   return `${date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })}, ${formatTime(at)}`;
 }
+
+/** Writes one character as it would be written in JSON, such as `\n` or `\u202e`. @param {string} character */
+export function escapeCharacter(character) {
+  const escapes = /** @type {Record<string, string>} */ ({ '\n': '\\n', '\r': '\\r', '\t': '\\t' });
+  return (
+    escapes[character] ?? character.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  );
+}
+
+/** Makes the line breaks and invisible characters of an id visible. @param {string} id */
+export function escapeId(id) {
+  return id.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, escapeCharacter);
+}

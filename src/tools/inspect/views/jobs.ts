@@ -1,14 +1,14 @@
 /**
- * Supplies the data for the status page's job views: the list of jobs in a state, one job's details, and search by id.
+ * Supplies the data for the status page's job views: the list of jobs in a state, one job's details, and search by id
+ * or key.
  */
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { countInBatches } from '../../../services/engine-client/operate.js';
 import { checkLabel } from '../../../services/engine-client/strings.js';
 import { MAX_BATCH, type JobPage } from '../../../services/jobs/engine.js';
-import type { InternalEngine } from '../../../services/jobs/engine-parts.js';
-import { ifSupported } from '../../../services/jobs/health.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import {
+  browseJobs,
   describeWait,
   explainJobs,
   LISTED_STATES,
@@ -19,7 +19,16 @@ import {
 import { infoOf } from '../../../services/jobs/values.js';
 import { truncate } from '../kinds/engine-reader.js';
 import type { QueueView } from '../kinds/jobs.js';
-import { formatJson, PAGE_SIZE, parameter, type SearchResult, type ViewRequest, type Views } from './view.js';
+import { KeySearch } from './key-search.js';
+import {
+  formatJson,
+  PAGE_SIZE,
+  parameter,
+  type Match,
+  type SearchResult,
+  type ViewRequest,
+  type Views,
+} from './view.js';
 
 /** A job in a list. */
 export type JobRow = NonNullable<QueueView['jobs']>[number];
@@ -29,6 +38,11 @@ export interface JobDetails extends JobRow, Pick<ExplainedJob, 'priority' | 'add
   readonly stack: string;
   readonly input: string | null;
   readonly result: string | null;
+}
+
+/** A job that a search has found. */
+export interface JobMatch extends Match {
+  readonly job: JobRow & { readonly stack: string };
 }
 
 export function jobViews(jobs: Jobs): Views {
@@ -42,15 +56,13 @@ export function jobViews(jobs: Jobs): Views {
 async function listJobs(jobs: Jobs, { query, signal }: ViewRequest): Promise<JobPage<JobRow>> {
   const state = parameter(query, 'state', [...LISTED_STATES, 'delayed']);
   const { name } = await requireQueue(jobs, parameter(query, 'queue'), { signal });
-  const engine: InternalEngine = jobs.engine;
-  const range = { after: query.get('after'), limit: PAGE_SIZE };
-  const isFinished = state === 'done' || state === 'dead';
-  // Prefer the engine's `browse`, which can list delayed jobs directly. Otherwise filter them from the waiting jobs.
-  const indexed = isFinished ? undefined : await ifSupported(engine.browse?.(name, { ...range, state }, { signal }));
-  const page =
-    indexed ?? (await engine.list(name, { ...range, state: state === 'delayed' ? 'waiting' : state }, { signal }));
+  const range = { state, after: query.get('after'), limit: PAGE_SIZE };
+  const page = await browseJobs(jobs.engine, name, range, { signal });
   const rows = (await explainJobs(jobs.queue(name), page.jobs.map(infoOf), { signal })).map(toJobRow);
-  return { jobs: state === 'delayed' && !indexed ? rows.filter(({ isDelayed }) => isDelayed) : rows, next: page.next };
+  return {
+    jobs: state === 'delayed' && !page.isIndexed ? rows.filter(({ isDelayed }) => isDelayed) : rows,
+    next: page.next,
+  };
 }
 
 async function readJob(jobs: Jobs, { query, signal, payloads }: ViewRequest): Promise<JobDetails> {
@@ -71,15 +83,27 @@ async function readJob(jobs: Jobs, { query, signal, payloads }: ViewRequest): Pr
   };
 }
 
-async function findJobs(jobs: Jobs, { query, signal }: ViewRequest): Promise<SearchResult> {
+async function findJobs(jobs: Jobs, request: ViewRequest): Promise<SearchResult<JobMatch>> {
+  const { query, signal } = request;
   const id = parameter(query, 'id');
-  if (tryOrUndefined(() => checkLabel('id', id)) === undefined) return { matches: [], isComplete: true };
+  if (tryOrUndefined(() => checkLabel('id', id)) === undefined)
+    return { matches: [], isComplete: true, unsearched: [] };
   const queues = await jobs.queues({ signal });
-  const matches = await countInBatches(queues, signal, async (queue) => {
-    const job = await jobs.engine.get(queue, id, { signal });
-    return job === null ? [] : [{ title: `Job in ${queue}, ${job.state}`, query: { view: 'job', queue, id } }];
+  const byId = await countInBatches(queues, signal, (queue) => jobs.engine.get(queue, id, { signal }));
+  const byKey = new KeySearch(jobs, id, request);
+  await byKey.run(queues);
+  // A job is found twice if its id is its key, or if its state changed during the search.
+  const all = [...byId.filter((job) => job !== null), ...byKey.found];
+  const found = [...new Map(all.map((job) => [`${job.queue} ${job.id}`, job])).values()];
+  const matches = await countInBatches([...new Set(found.map(({ queue }) => queue))], signal, async (queue) => {
+    const infos = found.filter((job) => job.queue === queue).map(infoOf);
+    return (await explainJobs(jobs.queue(queue), infos, { signal })).map((job) => ({
+      title: `Job in ${queue}, ${job.state}`,
+      query: { view: 'job', queue, id: job.id },
+      job: { ...toJobRow(job), stack: truncate(job.error?.stack) },
+    }));
   });
-  return { matches: matches.flat(), isComplete: queues.length < MAX_BATCH };
+  return { matches: matches.flat(), isComplete: queues.length < MAX_BATCH, unsearched: byKey.unsearched };
 }
 
 /** Converts a job to a row for the page. Omits its input and result, which may be private. */

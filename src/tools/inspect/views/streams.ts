@@ -1,10 +1,10 @@
 /**
  * Supplies the data for the status page's stream views: a consumer group with the records that it is stuck on, its dead
- * letters, and search by id.
+ * letters, and search by id or key.
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import { countInBatches } from '../../../services/engine-client/operate.js';
-import type { DeadLetter } from '../../../services/stream/groups/dead-letters.js';
+import { decodeDeadLetter, type DeadLetter } from '../../../services/stream/groups/dead-letters.js';
 import type { Group, GroupStatus, StuckRecord } from '../../../services/stream/groups/group.js';
 import {
   countStreams,
@@ -13,10 +13,20 @@ import {
   readRecordAt,
   requireGroup,
   requireStream,
+  scanDeadLetters,
+  withStacks,
 } from '../../../services/stream/operate.js';
 import type { Stream } from '../../../services/stream/stream.js';
 import type { Streams } from '../../../services/stream/streams.js';
-import { formatJson, PAGE_SIZE, parameter, type SearchResult, type ViewRequest, type Views } from './view.js';
+import {
+  formatJson,
+  PAGE_SIZE,
+  parameter,
+  type Match,
+  type SearchResult,
+  type ViewRequest,
+  type Views,
+} from './view.js';
 
 /** A record's data and headers as JSON, or `null` if the reader may not see them. */
 interface RecordContent {
@@ -26,9 +36,14 @@ interface RecordContent {
 
 const HIDDEN: RecordContent = { data: null, headers: null };
 
+/** The stack of the last error; empty if the consumer has stored none. */
+interface Stack {
+  readonly stack: string;
+}
+
 /** A group, with the first records that it is stuck on. */
 export interface GroupDetails extends GroupStatus {
-  readonly stuck: readonly (StuckRecord & RecordContent)[];
+  readonly stuck: readonly (StuckRecord & Stack & RecordContent)[];
   readonly omittedStuck: number;
 }
 
@@ -40,7 +55,11 @@ export interface DeadLetterPage {
   readonly next: string | null;
 }
 
-export type DeadLetterDetails = DeadLetterRow & RecordContent;
+export type DeadLetterDetails = DeadLetterRow & Stack & RecordContent;
+
+/** A stuck record or a dead letter that a search has found. */
+export type RecordMatch = Match &
+  ({ readonly stuck: StuckRecord & Stack } | { readonly letter: DeadLetterRow & Stack });
 
 export function streamViews(streams: Streams): Views {
   return {
@@ -60,7 +79,8 @@ async function readGroup(streams: Streams, request: ViewRequest): Promise<GroupD
   const { signal, payloads } = request;
   const [stream, group] = await openGroup(streams, request);
   const { stuck: all = [], ...status } = await group.status({ signal });
-  const stuck = await countInBatches(all.slice(0, PAGE_SIZE), signal, async (record) => {
+  const shown = await withStacks(stream, group.name, all.slice(0, PAGE_SIZE), { signal });
+  const stuck = await countInBatches(shown, signal, async (record) => {
     if (payloads !== 'all') return { ...record, ...HIDDEN };
     return {
       ...record,
@@ -84,31 +104,66 @@ async function readDeadLetter(streams: Streams, request: ViewRequest): Promise<D
   const [stream, group] = await openGroup(streams, request);
   const { letter, isComplete } = await findDeadLetter(stream, group.name, id, {
     after: query.get('after') ?? undefined,
+    withStack: true,
     signal,
   });
-  if (letter !== null) return { ...letter, ...(payloads === 'none' ? HIDDEN : toRecordContent(letter)) };
+  if (letter !== null) return { stack: '', ...letter, ...(payloads === 'none' ? HIDDEN : toRecordContent(letter)) };
   const reason = isComplete ? 'it may have been replayed' : 'only the oldest were searched';
   throw new QuorateError('not-found', `no dead letter ${id} was found in ${group.name} of ${stream.name}; ${reason}`);
 }
 
-async function findRecords(streams: Streams, { query, signal }: ViewRequest): Promise<SearchResult> {
-  const id = parameter(query, 'id');
+async function findRecords(streams: Streams, request: ViewRequest): Promise<SearchResult<RecordMatch>> {
+  const { query, signal } = request;
+  const wanted = parameter(query, 'id');
+  // The id and key of a stuck record may be truncated.
+  const isWanted = (text: string | null): boolean =>
+    text === wanted || (text?.endsWith('…') === true && wanted.startsWith(text.slice(0, -1)));
   const groups = (await countStreams(streams.engine, signal)).flatMap(({ groups }) => groups);
-  const matches: SearchResult['matches'][number][] = [];
-  let isComplete = true;
+  const results: SearchResult<RecordMatch>[] = [];
   for (const { stream, group, dead, stuck = [] } of groups) {
-    if (stuck.some((record) => record.id === id))
-      matches.push({ title: `Record that ${group} of ${stream} is stuck on`, query: { view: 'group', stream, group } });
-    if (dead === 0) continue;
-    const search = await findDeadLetter(streams.stream(stream), group, id, { signal });
-    isComplete &&= search.isComplete;
-    if (search.letter !== null)
-      matches.push({
-        title: `Dead letter in ${group} of ${stream}`,
-        query: { view: 'dead-letter', stream, group, id },
-      });
+    const records = stuck.filter(({ id, key }) => isWanted(id) || isWanted(key));
+    const matches = (await withStacks(streams.stream(stream), group, records, { signal })).map((record) => ({
+      title: `Record that ${group} of ${stream} is stuck on`,
+      query: { view: 'group', stream, group },
+      stuck: record,
+    }));
+    results.push({ matches, isComplete: true, unsearched: [] });
+    if (dead > 0) results.push(await findDeadLetters(streams.stream(stream), group, wanted, request));
   }
-  return { matches, isComplete };
+  return {
+    matches: results.flatMap(({ matches }) => matches),
+    isComplete: results.every(({ isComplete }) => isComplete),
+    unsearched: results.flatMap(({ unsearched }) => unsearched),
+  };
+}
+
+/** Scans a group's oldest dead letters, which have no index. */
+async function findDeadLetters(
+  stream: Stream,
+  group: string,
+  wanted: string,
+  { signal, isLate }: ViewRequest,
+): Promise<SearchResult<RecordMatch>> {
+  const letters = new Map<string, DeadLetterRow & Stack>();
+  let read = 0;
+  const next = await scanDeadLetters(stream, group, { signal }, (stored) => {
+    const { record, partition, attempts, error, stack = '', deadAt = stored.time } = decodeDeadLetter(stored);
+    const { id, key, offset } = record;
+    read++;
+    if ((id === wanted || key === wanted) && !letters.has(id))
+      letters.set(id, { id, key, partition, offset, attempts, error, stack, deadAt });
+    return letters.size >= PAGE_SIZE || isLate();
+  });
+  const subject = `${group} of ${stream.name}`;
+  return {
+    matches: Array.from(letters, ([id, letter]) => ({
+      title: `Dead letter in ${subject}`,
+      query: { view: 'dead-letter', stream: stream.name, group, id },
+      letter,
+    })),
+    isComplete: next === null || letters.has(wanted),
+    unsearched: next === null ? [] : [`the dead letters of ${subject} after the oldest ${read.toLocaleString('en')}`],
+  };
 }
 
 function toRecordContent({

@@ -5,6 +5,7 @@
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { countInBatches } from '../../../services/engine-client/operate.js';
+import { History } from '../../../services/transaction/coordinator/history.js';
 import { toOperatorView } from '../../../services/transaction/coordinator/operator.js';
 import type { StoredResult } from '../../../services/transaction/coordinator/results.js';
 import { timelineOf, type TimelineEntry } from '../../../services/transaction/coordinator/timeline.js';
@@ -12,6 +13,7 @@ import { byPosition, matchesFilter, selectsEnded, takePage } from '../../../serv
 import type {
   BrowsePosition,
   BrowseQuery,
+  TransactionHistory,
   TransactionRecord,
   TransactionStore,
 } from '../../../services/transaction/store/store.js';
@@ -21,12 +23,14 @@ import {
   MAX_DETAIL_LENGTH,
   PAGE_SIZE,
   parameter,
+  type Match,
   type SearchResult,
   type ViewRequest,
   type Views,
 } from './view.js';
 
-const FILTERS = ['stuck', 'open', 'committing', 'aborting', 'committed', 'aborted'] as const;
+/** `active` is `open` and `committing` together: the sagas that run or wait. */
+const FILTERS = ['stuck', 'active', 'open', 'committing', 'aborting', 'committed', 'aborted'] as const;
 
 /** Limits for a displayed timeline: the number of entries, and the length of each entry's value. */
 const MAX_ENTRIES = 500;
@@ -53,9 +57,16 @@ export interface TransactionDetails extends TransactionRow {
   readonly result: string | null;
   /** Why the transaction aborted; empty if it has not. */
   readonly error: string;
+  /** The stack of the error that is being retried; empty if there is none. */
+  readonly stack: string;
   readonly timeline: readonly (TimelineEntry & { readonly value: string | null })[];
   /** How many entries come before those of `timeline`. */
   readonly omittedEntries: number;
+}
+
+/** A saga that a search has found. */
+export interface SagaMatch extends Match {
+  readonly saga: TransactionRow & Pick<TransactionDetails, 'stack'>;
 }
 
 export function transactionViews(store: TransactionStore): Views {
@@ -67,12 +78,14 @@ export function transactionViews(store: TransactionStore): Views {
 }
 
 async function listTransactions(store: TransactionStore, { query, signal }: ViewRequest): Promise<TransactionPage> {
-  const wanted = {
-    filter: parameter(query, 'state', FILTERS),
-    after: parseCursor(query.get('after')),
-    limit: PAGE_SIZE + 1,
-  };
-  const positions = (await store.browse?.(wanted)) ?? (await browseByList(store, wanted));
+  const state = parameter(query, 'state', FILTERS);
+  const range = { after: parseCursor(query.get('after')), limit: PAGE_SIZE + 1 };
+  const browse = async (filter: BrowseQuery['filter']): Promise<readonly BrowsePosition[]> =>
+    (await store.browse?.({ ...range, filter })) ?? browseByList(store, { ...range, filter });
+  const positions =
+    state === 'active'
+      ? [...(await browse('open')), ...(await browse('committing'))].sort(byPosition)
+      : await browse(state);
   const rows = await countInBatches(positions.slice(0, PAGE_SIZE), signal, async ([, id]) => {
     const stored = await store.get(id);
     return stored === null ? [] : [toTransactionRow(toOperatorView(stored))];
@@ -121,6 +134,7 @@ async function readTransaction(store: TransactionStore, { query, payloads }: Vie
     input: show(input.value),
     result: show(output.value),
     error: truncate(output.error?.message, MAX_DETAIL_LENGTH),
+    stack: stackOf(stored),
     timeline: timeline
       .slice(-MAX_ENTRIES)
       .map((entry) => ({ ...entry, error: truncate(entry.error), value: show(entry.value, MAX_VALUE_LENGTH) })),
@@ -133,11 +147,44 @@ function parseResult(text: string | null): StoredResult {
   return text ? (tryOrUndefined(() => JSON.parse(text) as StoredResult) ?? { value: text }) : {};
 }
 
-async function findTransaction(store: TransactionStore, { query }: ViewRequest): Promise<SearchResult> {
-  const id = parameter(query, 'id');
-  const found = await store.get(id);
-  const matches = found ? [{ title: `Saga ${found.name}, ${found.state}`, query: { view: 'transaction', id } }] : [];
-  return { matches, isComplete: true };
+function stackOf(stored: TransactionHistory): string {
+  const isRetried = stored.dueInMs !== null && stored.attempts > 0;
+  return (isRetried && tryOrUndefined(() => new History(stored).stack)) || '';
+}
+
+/**
+ * Finds the saga with an id. Sagas have no key, but their ids often contain one, as in `ann/order-7`, and so do the ids
+ * of their children. Those are searched among the stuck sagas.
+ */
+async function findTransaction(
+  store: TransactionStore,
+  { query, signal }: ViewRequest,
+): Promise<SearchResult<SagaMatch>> {
+  const wanted = parameter(query, 'id');
+  const stuck =
+    (await store.browse?.({ filter: 'stuck', after: null, limit: MAX_LISTED }))?.map(([, id]) => id) ??
+    (await store.list({ stuck: true, limit: MAX_LISTED })).map(({ id }) => id);
+  const related = stuck.filter((id) => id !== wanted && containsWord(id, wanted));
+  const found = await countInBatches([wanted, ...related.slice(0, PAGE_SIZE)], signal, (id) => store.get(id));
+  const matches = found
+    .filter((stored) => stored !== null)
+    .map((stored) => ({
+      title: `Saga ${stored.name}, ${stored.state}`,
+      query: { view: 'transaction', id: stored.id },
+      saga: { ...toTransactionRow(toOperatorView(stored)), stack: stackOf(stored) },
+    }));
+  const isPartial = stuck.length >= MAX_LISTED || related.length > PAGE_SIZE;
+  return {
+    matches,
+    isComplete: true,
+    unsearched: isPartial ? ['the newer stuck sagas whose id only contains it'] : [],
+  };
+}
+
+/** Whether `word` occurs in `text` between separators, so that `order-1` is not found in `order-12`. */
+function containsWord(text: string, word: string): boolean {
+  const escaped = word.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+  return new RegExp(`(?<![\\p{L}\\p{N}])${escaped}(?![\\p{L}\\p{N}])`, 'u').test(text);
 }
 
 /** Converts a transaction to a row for the page. Omits its input, output and steps, which may be private. */

@@ -20,22 +20,38 @@ const MAX_READS = 16;
 /** Below the page's own timeout, so that the page can show the reason. */
 const READ_TIMEOUT_MS = 4500;
 
+/** A search starts no further scan after this time, so that it returns a partial result instead of a timeout. */
+const SCAN_MS = 2500;
+
+/** The most matches by key that one search returns for a part. */
+export const MAX_MATCHES = 100;
+
 /** A request for a view. */
 export interface ViewRequest {
   readonly query: { get(name: string): string | null };
   readonly signal: AbortSignal;
   readonly payloads: ShownPayloads;
+  /** Whether the time for optional reads is over. */
+  readonly isLate: () => boolean;
 }
 
 /** The views of a part, by name. */
 export type Views = Readonly<Record<string, (request: ViewRequest) => Promise<object>>>;
 
+/** An item that a search has found: a description, and the query of its detail view. */
+export interface Match {
+  readonly title: string;
+  readonly query: Readonly<Record<string, string>>;
+}
+
 /** The result of the view `find`. */
-export interface SearchResult {
-  /** Each item with the id: a description, and the query of its detail view. */
-  readonly matches: readonly { readonly title: string; readonly query: Readonly<Record<string, string>> }[];
-  /** Whether all items were searched. */
+export interface SearchResult<Found extends Match = Match> {
+  /** The items with the wanted id or key. */
+  readonly matches: readonly Found[];
+  /** Whether all items were searched for the id. */
   readonly isComplete: boolean;
+  /** Describes the items that were not searched for the key. */
+  readonly unsearched: readonly string[];
 }
 
 /** Reads views with a concurrency limit and a timeout, so that the status page cannot overload a storage engine. */
@@ -48,7 +64,7 @@ export class ViewReader {
   }
 
   /** @throws QuorateError with code `not-found`; OverloadedError; TimeoutError */
-  async read(views: Views, name: string, request: Omit<ViewRequest, 'signal'>): Promise<object> {
+  async read(views: Views, name: string, request: Omit<ViewRequest, 'signal' | 'isLate'>): Promise<object> {
     if (!Object.hasOwn(views, name))
       throw new QuorateError(
         'not-found',
@@ -56,9 +72,11 @@ export class ViewReader {
       );
     if (this.#readsInFlight >= MAX_READS) throw new OverloadedError('the number of views being read', MAX_READS);
     const timeoutOptions = { clock: this.#clock, timeoutMs: READ_TIMEOUT_MS, what: `the view ${name}` };
+    const lateAt = this.#clock.now() + SCAN_MS;
+    const isLate = (): boolean => this.#clock.now() >= lateAt;
     return withTimeout(timeoutOptions, (signal) => {
       this.#readsInFlight++; // until the engine answers, which may be after the timeout
-      return views[name]!({ ...request, signal }).finally(() => this.#readsInFlight--);
+      return views[name]!({ ...request, signal, isLate }).finally(() => this.#readsInFlight--);
     });
   }
 }
