@@ -22,6 +22,15 @@ export {
   onAbort,
   withAnySignal,
 } from './signals.js';
-export { expectWork, runObserved, withSkippedTime, writeObserved } from './simulated.js';
+export {
+  expectWork,
+  observeLease,
+  observeOrigin,
+  observeRetry,
+  onLeaseSkip,
+  runObserved,
+  withSkippedTime,
+  writeObserved,
+} from './simulated.js';
 export { after, onDeadline, soon } from './timers.js';
 export { WaitingCalls } from './waiting-calls.js';

@@ -11,7 +11,7 @@ import type { Report, WarnOnce } from '../core/report.js';
 import { deferred, waitAtMost } from './timeout.js';
 import { sleepInBackground } from './sleep.js';
 import { trackLastError, onAbort, withAnySignal, type LastError } from './signals.js';
-import { runObserved } from './simulated.js';
+import { observeOrigin, runObserved } from './simulated.js';
 import { onDeadline, soon } from './timers.js';
 
 /**
@@ -201,6 +201,7 @@ export class Runner {
 
   constructor(options: RunnerOptions) {
     this.#options = options;
+    observeOrigin(options.clock, () => options.name);
   }
 
   /**

@@ -24,6 +24,14 @@ export interface SimulatedClock extends Clock {
    * Declares that a poll every `pollMs` will find work in `dueInMs`, so the simulation must not skip past that time.
    */
   expectWork?(dueInMs: number, pollMs: number): void;
+  /** See {@link observeLease}. */
+  observeLease?(takeoverMs: number, isHeld: () => boolean): void;
+  /** See {@link observeRetry}. */
+  observeRetry?(source: string, delayMs: number, error: unknown): void;
+  /** See {@link observeOrigin}. */
+  observeOrigin?(code: string): void;
+  /** See {@link onLeaseSkip}. */
+  onLeaseSkip?(listener: (advance: (expiresAt: number) => number) => void): void;
   /** Runs the user's code with fault injection. */
   observe?<Result>(activity: Activity, work: () => Result): Promise<Awaited<Result>>;
   /** Sends a write with fault injection, if the user's code caused it. */
@@ -46,6 +54,37 @@ export function runObserved<Result>(
   work: () => Result,
 ): Result | Promise<Awaited<Result>> {
   return clock.observe?.(describe(), work) ?? work();
+}
+
+/**
+ * Tells a simulation about a lease, so that a freeze outlasts it and a test waits for the takeover.
+ *
+ * @param takeoverMs - how long other processes may need to take over, if this one stops while `isHeld` returns true
+ */
+export function observeLease(clock: SimulatedClock, takeoverMs: number, isHeld: () => boolean): void {
+  clock.observeLease?.(takeoverMs, isHeld);
+}
+
+/**
+ * Tells a simulation that the user's code has failed and runs again in `delayMs`, so that a test can wait for it.
+ *
+ * @param source - the name of the queue, consumer group, saga or table
+ */
+export function observeRetry(clock: SimulatedClock, source: string, delayMs: number, error?: unknown): void {
+  clock.observeRetry?.(source, delayMs, error);
+}
+
+/** Tells a simulation that the current stack has the line at which the user passed the code of an {@link Activity}. */
+export function observeOrigin(clock: SimulatedClock, describe: () => string): void {
+  clock.observeOrigin?.(describe());
+}
+
+/**
+ * Calls `listener` when a simulation skips time in order to let a long lease expire. The listener must replace each
+ * expiry time that it keeps by the result of `advance`.
+ */
+export function onLeaseSkip(clock: SimulatedClock, listener: (advance: (expiresAt: number) => number) => void): void {
+  clock.onLeaseSkip?.(listener);
 }
 
 /**

@@ -5,7 +5,7 @@ import { asInterruption } from '../../base/core/interruption.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { afterEffects } from '../../base/core/outcome.js';
 import type { Report } from '../../base/core/report.js';
-import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal } from '../../base/waiting/index.js';
+import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal, observeLease } from '../../base/waiting/index.js';
 import { closeAfterDrain } from '../../base/waiting/work.js';
 import { outageOf } from '../../io/client/outage.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
@@ -153,6 +153,7 @@ class EngineStore implements CoordinationStore {
       storeOutage: this.#outage,
     });
     this.#sessions.add(session);
+    observeLease(clock, opened.ttlMs, () => !session.signal.aborted);
     onAbort(session.signal, () => void this.#removeSessionWhenEnded(session));
     if (this.#shutdown.signal.aborted) await session.close();
     return session;

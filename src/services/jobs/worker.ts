@@ -9,6 +9,8 @@ import {
   retryForever,
   soon,
   WakeablePause,
+  observeLease,
+  observeRetry,
 } from '../../base/waiting/index.js';
 import { drain, Runner } from '../../base/waiting/runner.js';
 import { decideRetry } from '../../base/waiting/retry-decision.js';
@@ -68,6 +70,7 @@ export class Worker implements AsyncDisposable {
   readonly #cleanups: (() => void)[];
   /** Whether the queue may have had more ready jobs than the last claim returned. */
   #hasMore = true;
+  #isClaiming = false;
   // `#start` recreates these fields when the worker resumes.
   #leases!: Leases;
   #sweeper!: Sweeper;
@@ -109,6 +112,7 @@ export class Worker implements AsyncDisposable {
       createTimeoutError: (what) => timeoutError(what, timeoutMs),
       report: reporter(reporting, `a handler of the queue ${queue} is stuck`),
     });
+    observeLease(clock, this.#ttlMs, () => this.#isClaiming || this.#runs.size > 0);
     this.#wakeUp = new WakeablePause(clock);
     this.#cleanups = [
       link.adopt(this),
@@ -203,7 +207,9 @@ export class Worker implements AsyncDisposable {
       // with results (an exchange) already waits for that.
       if (!this.#leases.canExchange) await new Promise<void>((resolve) => soon(clock, resolve));
       if (signal.aborted) return;
+      this.#isClaiming = true;
       const waitMs = this.#freeSlots() > 0 || this.#prefetchBuffer?.needsClaim ? await this.#claim() : Infinity;
+      this.#isClaiming = false;
       if (waitMs > 0) await this.#wakeUp.wait(expectWork(clock, waitMs, pollMs), signal);
     }
   }
@@ -433,6 +439,8 @@ export class Worker implements AsyncDisposable {
 
   #resultOfFailure({ stored }: JobRun, thrown: unknown): AttemptResult {
     const { isDead, backoffMs, postponeMs } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
+    if (!isDead || postponeMs !== undefined)
+      observeRetry(this.#link.clock, stored.queue, postponeMs ?? backoffMs, thrown);
     if (postponeMs !== undefined) {
       // The health check measures starvation from `putOffUntil`, the end of the job's first postponement, so that
       // earlier time in a backlog does not count. Only the engine knows that time. So the first postponement stores

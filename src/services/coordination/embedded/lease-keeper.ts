@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import type { Report } from '../../../base/core/report.js';
-import { Deadlines, retryForever } from '../../../base/waiting/index.js';
+import { Deadlines, retryForever, onLeaseSkip } from '../../../base/waiting/index.js';
 import { throttleReports } from '../../../io/client/errors.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
@@ -60,6 +60,7 @@ export class LeaseKeeper {
       isOpen: (id, deadline) => this.#expiries.get(id) === deadline,
       expire: (id) => this.#expire(id),
     });
+    onLeaseSkip(clock, (advance) => this.#expiries.forEach((expiresAt, id) => this.#extend(id, advance(expiresAt))));
     replica.node.on('leader', () => {
       this.#takeover = this.#leaderChanged();
     });

@@ -3,7 +3,7 @@ import { LinkedMap } from '../../../base/collections/linked-map.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import type { LogOptions, Report, WarnOnce } from '../../../base/core/report.js';
-import { unlessAborted } from '../../../base/waiting/index.js';
+import { unlessAborted, observeRetry } from '../../../base/waiting/index.js';
 import type { Runner } from '../../../base/waiting/runner.js';
 import { decideRetry } from '../../../base/waiting/retry-decision.js';
 import { trace } from '../../../io/requests/traced.js';
@@ -147,12 +147,15 @@ export class RecordProcessor {
     // `postponeMs` is the delay from a `RetryLaterError`, which normally does not count as an attempt. A projection
     // (`mayGiveUp` is false) does count it: there the count never leads to a dead letter, and only decides when other
     // keys may overtake the record.
-    if (rules.mayGiveUp && !rules.countsDelays && verdict.postponeMs !== undefined)
+    if (rules.mayGiveUp && !rules.countsDelays && verdict.postponeMs !== undefined) {
+      observeRetry(link.clock, group, verdict.postponeMs, error);
       return { backoffMs: verdict.postponeMs, isUncounted: true };
+    }
     const isDead = rules.mayGiveUp && verdict.isDead;
     report(error, { stream, group, id: record.id, partition, offset: record.offset, attempt, isDead });
     if (isDead) return { deadLetterCause: deadLetterCauseOf(attempt, error) };
     this.counts.retried++;
+    observeRetry(link.clock, group, verdict.backoffMs, error);
     return { backoffMs: verdict.backoffMs };
   }
 

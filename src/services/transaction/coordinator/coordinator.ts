@@ -7,7 +7,7 @@ import type { Cancel } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { checkSignal, holdProcessUntil, unlessAborted } from '../../../base/waiting/index.js';
+import { checkSignal, holdProcessUntil, unlessAborted, observeLease } from '../../../base/waiting/index.js';
 import { StoreCalls } from '../../../base/waiting/store-calls.js';
 import { addWork, closeAfterDrain, drainBackground } from '../../../base/waiting/work.js';
 import { outsideTrace } from '../../../io/requests/traced.js';
@@ -112,6 +112,8 @@ export class Coordinator implements AsyncDisposable {
     this.#schedule = new PollSchedule(this.#options);
     this.#wakes = wakeChannelOf(store);
     if (transactions.length > 0) this.#listen();
+    const hasClaims = (): boolean => this.#runs.size + this.#creations.size + this.#reservedSlots > 0;
+    observeLease(clock, settings.leaseMs + settings.pollMs, hasClaims);
     const isBusy = (): boolean => !this.#isClosing && this.#runs.size + this.#creations.size > 0;
     const release = addWork({ kind: 'background', owner: this, isBusy, drain: (ended) => this.#drain(ended) });
     holdProcessUntil(clock, this.#calls.track(outsideTrace(() => this.#pollLoop()))).then(release, release);

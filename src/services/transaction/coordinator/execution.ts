@@ -1,7 +1,7 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { asInterruption } from '../../../base/core/interruption.js';
-import { deferred, onDeadline, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
+import { deferred, onDeadline, sleepInBackground, waitAtMost, observeOrigin } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { pauseReasonOf } from './abort-causes.js';
 import type { Backoff } from './paused-steps.js';
@@ -331,6 +331,7 @@ export class Execution {
   };
 
   #call(step: ExecutedStep, call: StepCall, replaces?: string): void {
+    observeOrigin(this.#settings.clock, () => `the step ${step.label} of ${this.#definition.name}`);
     this.#uncalledLabels.delete(step.label);
     this.#awaitedSteps.set(step, call);
     this.#lastCalled = step;

@@ -93,7 +93,7 @@ export async function finishSteps(
         const isLast =
           isFinal || requestedDelayMs(error) > 0 || ledger.attempts > 0 || attempt === MAX_IMMEDIATE_ATTEMPTS;
         if (!isLast) {
-          await sleepInBackground(clock, stepBackoffMs(attempt, options, random), signal);
+          await sleepInBackground(clock, ledger.observeBackoff(stepBackoffMs(attempt, options, random), error), signal);
           continue;
         }
         retryAfterMs = Math.max(retryAfterMs, requestedDelayMs(error));

@@ -2,7 +2,7 @@
  * Writes a running saga's progress to the store. A coordinator may write only while it holds the transaction's claim: a
  * lease with a fencing token, which the store checks on every write.
  */
-import { expectWork, retryTemporary } from '../../../base/waiting/index.js';
+import { expectWork, retryTemporary, observeRetry } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { jointWorks, type JointWork } from '../branch.js';
@@ -163,6 +163,12 @@ export class SagaLedger {
     if (woken.length === 0 || this.#state !== 'open') return false;
     this.#refusedRecords ??= [];
     return true;
+  }
+
+  /** Tells a simulation about the backoff before the next attempt, and returns it. */
+  observeBackoff(delayMs: number, error?: unknown): number {
+    observeRetry(this.#settings.clock, 'sagas', delayMs, error);
+    return delayMs;
   }
 
   /** Makes the next write fail if the transaction has been decided differently meanwhile. */

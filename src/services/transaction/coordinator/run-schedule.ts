@@ -53,7 +53,7 @@ export class RunSchedule {
     const options = this.#options;
     const backoffAttempts = problem === null ? Math.max(attempts, 1) : Math.max(attempts, options.attentionAfter);
     const dueInMs = this.capAtTimeout(Math.max(stepBackoffMs(backoffAttempts, options, this.#random), retryAfterMs));
-    return { attempts, problem, dueInMs };
+    return { attempts, problem, dueInMs: this.#ledger.observeBackoff(dueInMs) };
   }
 
   /** Schedules the retry of steps that could not be confirmed or compensated. */

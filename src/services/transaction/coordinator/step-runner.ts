@@ -173,6 +173,7 @@ export class StepRunner {
     await ledger.ensureCreated(); // store the transaction, so that retries resume after a crash
     const retryAfterMs = requestedDelayMs(error);
     const delayMs = Math.min(Math.max(this.#backoffMs(step.attempts), retryAfterMs), this.#remainingMs(step));
+    ledger.observeBackoff(delayMs, error);
     step.retryAtAgeMs = ledger.ageMs + (delayMs > MAX_IN_MEMORY_WAIT_MS ? delayMs : retryAfterMs);
     await this.#backOff(step, delayMs, { isStuck: step.attempts >= this.#definition.options.attentionAfter });
     return true;
@@ -369,7 +370,7 @@ export class StepRunner {
         step.retryAtAgeMs = this.#ledger.ageMs + retryAfterMs;
         if (attempt === 3 || retryAfterMs > 0 || isNonRetryable(error))
           return this.#host.retryLater(this.#ledger.attempts + 1, problem, isNonRetryable(error));
-        await sleepInBackground(this.#settings.clock, this.#backoffMs(attempt));
+        await sleepInBackground(this.#settings.clock, this.#ledger.observeBackoff(this.#backoffMs(attempt), error));
       }
     }
   }

@@ -6,6 +6,7 @@ import { isInstance } from '../../../base/core/copies.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { observeLease } from '../../../base/waiting/index.js';
 import type { Query } from '../../../io/sql/query.js';
 import { BranchFence } from '../fence.js';
 import { tryEnterFence } from '../finish.js';
@@ -70,6 +71,7 @@ export class HalfMessages {
     if (!isInstance(outbox, Outbox)) throw new InvalidOptionError('outbox', outbox, 'an Outbox');
     if (!isInstance(fence, BranchFence)) throw new InvalidOptionError('fence', fence, 'a BranchFence');
     this.#checkAfterMs = checkNumber('checkAfterMs', checkAfterMs, { min: 0, max: 1e9 });
+    observeLease(outbox.database.clock, checkAfterMs, () => true); // only the check sends a crashed producer's message
     this.#outbox = outbox;
     this.#fence = fence;
     this.#table = new HalfTable(outbox.database, `quorate_half_${producer}`, 'due');

@@ -6,6 +6,7 @@ import { wallForDueTimes } from '../../../base/clock/due-time.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { encodeJson } from '../../../base/core/json-loss.js';
 import type { WarningOwner } from '../../../base/core/report.js';
+import { observeRetry } from '../../../base/waiting/index.js';
 import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
 import { classifySqlError, fullReasonOf, hasCode } from '../../../io/sql/errors.js';
@@ -322,6 +323,7 @@ export class MessageTable {
    */
   async postpone(message: StoredMessage, delayMs: number | null, error: unknown): Promise<FailingMessage> {
     const due = delayMs === null ? NEVER : Math.ceil(this.now() + delayMs);
+    if (delayMs !== null) observeRetry(this.database.clock, this.name, delayMs, error);
     const reason = storableReason(fullReasonOf(error));
     const failed = { ...message, attempts: message.attempts + 1, due, reason };
     const text = `UPDATE ${this.name} SET attempts = $2, due = $3, reason = $4 WHERE id = $1`;

@@ -2,8 +2,10 @@
  * Shares a message table among relays (the background senders of all processes). Message keys are hashed into a fixed
  * number of ranges, and each range is leased to one relay.
  */
+import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
 import { encoder } from '../../../base/core/utf8.js';
+import { expectWork, withSkippedTime } from '../../../base/waiting/index.js';
 import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query, Row } from '../../../io/sql/query.js';
@@ -29,7 +31,9 @@ interface HeldRange {
 }
 
 /** Callbacks of {@link RangeLeases} that concern other relays. */
-interface PeerCallbacks {
+interface RangeLeaseOptions {
+  /** How often the owner calls `renew`. */
+  readonly pollMs?: number;
   /** Called for a relay that has stopped renewing its leases. */
   readonly onLost?: (relay: string) => void;
   /** Returns an error if this relay must not run alongside the given live relays. */
@@ -43,10 +47,11 @@ interface PeerCallbacks {
  */
 export class RangeLeases {
   readonly #database: Database;
+  readonly #clock: Clock;
   readonly #owner: string;
   readonly #ttlMs: number;
   readonly #table: string;
-  readonly #peers: PeerCallbacks;
+  readonly #options: RangeLeaseOptions;
   /** The last observed value of each lease, and when that value was first seen. */
   #observedLeases = new Map<string, { readonly lease: Lease; readonly since: number }>();
   #heldRanges: readonly HeldRange[] = [];
@@ -54,12 +59,13 @@ export class RangeLeases {
   #renewAt = -Infinity;
 
   /** @param owner - a name that no other relay has */
-  constructor(database: Database, table: string, owner: string, ttlMs: number, peers: PeerCallbacks = {}) {
+  constructor(database: Database, table: string, owner: string, ttlMs: number, options: RangeLeaseOptions = {}) {
     this.#database = scopeToCall(database);
+    this.#clock = ttlMs > LONG_TTL_MS ? withSkippedTime(database.clock) : database.clock;
     this.#table = table;
     this.#owner = owner;
     this.#ttlMs = ttlMs;
-    this.#peers = peers;
+    this.#options = options;
   }
 
   /** The ranges from which this relay may take messages. */
@@ -73,7 +79,7 @@ export class RangeLeases {
   }
 
   get #current(): readonly HeldRange[] {
-    return this.#database.clock.now() < this.#heldUntil ? this.#heldRanges : [];
+    return this.#clock.now() < this.#heldUntil ? this.#heldRanges : [];
   }
 
   /**
@@ -83,7 +89,7 @@ export class RangeLeases {
    * @throws if this relay conflicts with another, after releasing all leases
    */
   async renew(isBusy: (range: number) => boolean): Promise<void> {
-    const now = this.#database.clock.now();
+    const now = this.#clock.now();
     if (now < this.#renewAt) return;
     const held = await autocommitWrite(this.#database, (query) => this.#rebalance(query, now, isBusy));
     if (held instanceof Error) {
@@ -93,6 +99,7 @@ export class RangeLeases {
     this.#heldRanges = held;
     this.#heldUntil = now + this.#ttlMs;
     this.#renewAt = now + this.#ttlMs / 3;
+    if (this.#ttlMs > LONG_TTL_MS) expectWork(this.#database.clock, this.#ttlMs / 3, this.#options.pollMs ?? 0);
   }
 
   async #rebalance(
@@ -111,7 +118,7 @@ export class RangeLeases {
     const liveRelays = relays.filter((lease) => this.#isAlive(lease, now));
     const lost = relays.filter((lease) => !liveRelays.includes(lease));
     await this.#compareAndSet(query, `DELETE FROM ${this.#table}`, lost);
-    for (const { name } of lost) this.#peers.onLost?.(name);
+    for (const { name } of lost) this.#options.onLost?.(name);
     const isAssigned = (range: number): boolean => liveRelays[range % liveRelays.length]?.name === this.#owner;
     const ranges = rangeLeasesOf(leases);
     const toRelease = ranges.filter(
@@ -133,7 +140,7 @@ export class RangeLeases {
     this.#observe(leases);
     const liveRelays = leases.filter((lease) => lease.name === lease.owner && this.#isAlive(lease, now));
     const names = liveRelays.map(({ name }) => name);
-    return this.#peers.objection?.(names, names.includes(this.#owner));
+    return this.#options.objection?.(names, names.includes(this.#owner));
   }
 
   #transfer(query: Query, leases: readonly Lease[], owner: string): Promise<void> {
@@ -179,7 +186,7 @@ export class RangeLeases {
   /** Records when each lease was last seen to change. */
   #observe(leases: readonly Lease[]): void {
     // Take the time after the read, because the owner may have renewed just before the read returned.
-    const now = this.#database.clock.now();
+    const now = this.#clock.now();
     const entries = leases.map((lease) => {
       const seen = this.#observedLeases.get(lease.name);
       const isSame = seen?.lease.owner === lease.owner && seen.lease.renewals === lease.renewals;
@@ -227,6 +234,9 @@ function rangeLeasesOf(leases: readonly Lease[]): readonly Lease[] {
  * message stores its range.
  */
 const RANGE_COUNT = 16;
+
+/** A longer lease keeps running while a simulation skips idle time. A shorter one stands still. */
+const LONG_TTL_MS = 180_000;
 
 /** The names of the ranges in the table. */
 const RANGE_NAMES = /* @__PURE__ */ Array.from({ length: RANGE_COUNT }, (_, range) => `range ${range}`);

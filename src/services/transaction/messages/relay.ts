@@ -8,7 +8,14 @@ import { TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, warn, createWarnOnce, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { backOffMs, holdProcess, sleepInBackground, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
+import {
+  backOffMs,
+  holdProcess,
+  sleepInBackground,
+  waitAtMost,
+  WakeablePause,
+  observeLease,
+} from '../../../base/waiting/index.js';
 import { Batch } from '../../../base/waiting/batch.js';
 import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.js';
 import { StoreCalls } from '../../../base/waiting/store-calls.js';
@@ -175,7 +182,10 @@ export class Relay implements AsyncDisposable {
       report: this.#report,
     });
     const owner = `relay ${randomId()}${work.rivals?.suffix ?? ''}`;
+    // Others see the last renewal, its expiry and then each other's handovers only at their own renewals.
+    observeLease(clock, 2 * ttlMs + 3 * this.#pollMs, () => !this.#hasEnded);
     this.#leases = new RangeLeases(table.database, table.leases, owner, ttlMs, {
+      pollMs: this.#pollMs,
       onLost: (lost) =>
         warn(
           options,

@@ -2,31 +2,32 @@
  * Crashes and freezes the processes of a simulated app at fault points: places in the user's code such as the start or
  * end of a handler, a timer or a write. The `world` is the simulated environment that the processes share.
  */
-import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { sleepInBackground } from '../../../base/waiting/index.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import { RandomFaults, type Fault } from '../state/faults.js';
 import type { Members } from '../state/members.js';
-import { userFrames, faultsAt, isCallPhase, type FaultPoint, type PointFault } from './fault-points.js';
+import { faultsAt, isCallPhase, type FaultPoint, type PointFault } from './fault-points.js';
 import type { SimulatedMember } from './member.js';
+import { locate, userFrames } from './origin.js';
+import type { SimulatedProcess } from './process.js';
+import { MIN_FAULT_MS, UNSKIPPED_MS } from './recovery.js';
 import type { AppFaultOptions } from './test-app.js';
 import type { AppWorld } from './world.js';
 
 /** Chooses the fault to inject when a process reaches a point in the user's code; `undefined` for no fault. */
 export type FaultPlan = (point: FaultPoint) => PointFault | undefined;
 
-/**
- * The maximum duration of a fault. It is longer than the default leases of locks, jobs, partitions and sagas, so that a
- * frozen process loses those leases.
- */
-const LONGEST_FAULT_MS = 25_000;
 const RESTART_DELAY_MS = 1000;
 const POLL_MS = 100;
 const WORKLOAD_TIMEOUT_MS = 30 * 60_000;
+/** How often the workload's timeout is extended. Random faults would otherwise extend it forever if the workload hangs. */
+const MAX_EXTENSIONS = 10;
 
 /**
  * An app is idle after `QUIET_MS` without work. The wait for an app that never idles, such as one with a frequent
- * schedule, ends after `MAX_IDLE_WAIT_MS`.
+ * schedule, ends after `MAX_IDLE_WAIT_MS`. Neither limits the wait for a takeover or a retry.
  */
 const [QUIET_MS, MAX_IDLE_WAIT_MS] = [10_000, 120_000];
 
@@ -43,9 +44,8 @@ const [MAX_BURST, BURST_MS] = [2, 180_000];
 const DISTURBANCES = { maxDelayMs: 10, maxWriteMs: 10 };
 
 /** What each fault does to a process, for error messages. */
-const FAULT_DESCRIPTIONS: Readonly<Record<PointFault, string>> = {
+const FAULT_DESCRIPTIONS: Readonly<Record<Exclude<PointFault, 'freeze'>, string>> = {
   crash: 'crashed',
-  freeze: `froze for ${LONGEST_FAULT_MS / 1000} s`,
   rejection: 'got a rejection',
   'lost response': 'lost the response',
 };
@@ -62,8 +62,8 @@ export class EventFaults {
   readonly #plan: FaultPlan | undefined;
   /** Resolves when the current injected fault ends; `undefined` if no fault is active. */
   #activeFault: Promise<void> | undefined;
-  /** The time by which other processes will have taken over the work that the last fault interrupted. */
-  #recoveredAt = 0;
+  /** No fault is injected at a point after this time. */
+  #injectsUntil = 0;
   /** Whether a workload runs under faults. */
   #isActive = false;
 
@@ -71,7 +71,7 @@ export class EventFaults {
   constructor(world: AppWorld, members: Members<SimulatedMember>, plan: FaultPlan | undefined) {
     this.#world = world;
     this.#members = members;
-    this.#timedFaults = new RandomFaults(world, members, LONGEST_FAULT_MS);
+    this.#timedFaults = new RandomFaults(world, members, MIN_FAULT_MS);
     this.#random = world.random('fault points');
     this.#plan = plan;
   }
@@ -84,19 +84,22 @@ export class EventFaults {
     const onFault = ({ type, members: ids }: Fault): void => {
       // Record only network faults in the trace. Each member records its own crashes, stops and freezes.
       if (['partition', 'isolate', 'heal'].includes(type)) world.record([type, ...ids].join(' '));
-      world.expectWork(LONGEST_FAULT_MS);
+      world.expectWork(MIN_FAULT_MS);
     };
     const run = (): Promise<Value> => {
       const plan = this.#plan ?? this.#randomPlan();
       this.#isActive = true;
+      this.#injectsUntil = Infinity;
+      world.recovery.reset(true);
       world.faultPoints.inject = (point) => this.#inject(point, plan);
-      return world.driver.run(async () => workload(), { timeoutMs });
+      return this.#awaitWorkload(workload, timeoutMs);
     };
     const beforeRepair = async (hasFailed: boolean): Promise<void> => {
       this.#isActive = false;
       if (!hasFailed) await this.#untilIdle();
       world.faultPoints.inject = undefined;
       await this.#activeFault;
+      world.recovery.reset(false);
     };
     const faultOptions = { ...pickOptions(options, 'definitionFor'), disturbances, onFault };
     return world.perform(() =>
@@ -132,7 +135,7 @@ export class EventFaults {
       if (now - (faultTimes.at(-MAX_BURST) ?? -Infinity) < BURST_MS || this.#random() >= rate) return undefined;
       faultTimes.push(now);
       const error = faults.find((fault) => fault in ERROR_CODES);
-      if (error !== undefined && this.#random() < 0.4) return error;
+      if (error !== undefined && (!faults.includes('crash') || this.#random() < 0.4)) return error;
       const isHealthy = this.#members.all.every(({ isRunning, isFrozen }) => isRunning && !isFrozen);
       return isHealthy && faults.includes('freeze') && this.#random() < 0.3 ? 'freeze' : 'crash';
     };
@@ -144,50 +147,81 @@ export class EventFaults {
     const member = this.#members.running.find(({ id }) => id === simProcess.id);
     if (member === undefined || !simProcess.isAlive || this.#members.isClosed) return false;
     if (phase !== 'timer' && !isCallPhase(phase)) world.expectWork(QUIET_MS); // polling must not keep the app busy
-    const fault = this.#activeFault === undefined ? plan(point) : undefined;
+    const mayInject = this.#activeFault === undefined && world.timeline.clock.now() < this.#injectsUntil;
+    const fault = mayInject ? plan(point) : undefined;
     if (fault === undefined) return false;
-    const event = `process ${simProcess.id} ${FAULT_DESCRIPTIONS[fault]} ${description}`;
-    world.history.addFault(event, userFrames(point.origin));
-    this.#recoveredAt = world.timeline.clock.now() + LONGEST_FAULT_MS + (fault === 'freeze' ? QUIET_MS : 0);
+    const freezeMs = world.recovery.takeoverMs(simProcess);
+    const effect = fault === 'freeze' ? `froze for ${Math.round(freezeMs / 1000)} s` : FAULT_DESCRIPTIONS[fault];
+    const event = `process ${simProcess.id} ${effect} ${description}`;
+    world.history.addFault(event, phase === 'timer' ? userFrames(point.origin) : [], () => locate(point));
     if (fault === 'rejection' || fault === 'lost response') {
       world.record(event);
+      world.recovery.expectFailure(simProcess);
       world.failOnUnhandledRejection();
       return Object.assign(new Error(`injected fault: ${event}`), { code: ERROR_CODES[fault] });
     }
     this.#activeFault = world.test
-      .enter(() => this.#applyFault(member, fault))
+      .enter(() => (fault === 'freeze' ? this.#freeze(member, simProcess, freezeMs) : this.#crash(member)))
       .catch((error: unknown) => void (this.#members.isClosed || world.fail(simProcess.id, error)))
       .finally(() => (this.#activeFault = undefined));
     return true;
   }
 
-  async #applyFault(member: SimulatedMember, fault: PointFault): Promise<void> {
-    const { clock } = this.#world.timeline;
-    if (fault === 'freeze') return member.freeze(LONGEST_FAULT_MS);
+  #freeze(member: SimulatedMember, simProcess: SimulatedProcess, ms: number): Promise<void> {
+    const { recovery, timeline } = this.#world;
+    recovery.expectTakeover(simProcess);
+    recovery.endsAt = Math.max(recovery.endsAt, timeline.clock.now() + ms + QUIET_MS);
+    return member.freeze(ms);
+  }
+
+  async #crash(member: SimulatedMember): Promise<void> {
     await member.crash();
-    await sleepInBackground(clock, RESTART_DELAY_MS);
+    await sleepInBackground(this.#world.timeline.clock, RESTART_DELAY_MS);
     await this.#timedFaults.restart(member);
   }
 
+  /** Awaits the workload. The time that long leases and backoffs add to the recovery does not count as its time. */
+  async #awaitWorkload<Value>(workload: () => Value | PromiseLike<Value>, timeoutMs: number): Promise<Value> {
+    const { driver, recovery } = this.#world;
+    checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
+    let [hasSettled, grantedMs] = [false, 0];
+    const work = (async () => workload())().finally(() => (hasSettled = true));
+    for (let extensions = 0; ; extensions++) {
+      try {
+        return await driver.run(work, { timeoutMs });
+      } catch (error) {
+        const isLate = !hasSettled && isQuorateError(error, 'timeout');
+        if (!isLate || recovery.overtimeMs <= grantedMs || extensions === MAX_EXTENSIONS) throw error;
+        [timeoutMs, grantedMs] = [recovery.overtimeMs - grantedMs, recovery.overtimeMs];
+      }
+    }
+  }
+
   /**
-   * Waits until the app is idle. After `MAX_IDLE_WAIT_MS` it stops injecting, but still waits for recovery from the
-   * last fault.
+   * Waits until the app has recovered from all faults and is idle. An app that stays busy gets `MAX_IDLE_WAIT_MS`, in
+   * addition to a long recovery.
    */
   async #untilIdle(): Promise<void> {
     const world = this.#world;
+    const { recovery } = world;
     const { clock, protocolClock } = world.timeline;
-    const giveUpAt = clock.now() + MAX_IDLE_WAIT_MS;
+    this.#injectsUntil = clock.now() + MAX_IDLE_WAIT_MS;
+    const giveUpAt = (): number =>
+      Math.max(this.#injectsUntil, recovery.overtimeMs > 0 ? recovery.endsAt - MIN_FAULT_MS + MAX_IDLE_WAIT_MS : 0);
     const isBusy = (): boolean => world.faultPoints.isBusy || clock.now() < world.workExpectedAt;
     world.expectWork(QUIET_MS);
-    while (clock.now() < this.#recoveredAt || (clock.now() < giveUpAt && isBusy())) {
-      if (clock.now() >= giveUpAt) world.faultPoints.inject = undefined;
+    // Bounded, because the app may block the database forever.
+    let pauseBudgetMs = MAX_IDLE_WAIT_MS;
+    while (clock.now() < recovery.endsAt || (clock.now() < giveUpAt() && isBusy())) {
+      const skippableMs = recovery.endsAt - UNSKIPPED_MS - clock.now();
+      if (skippableMs > 0) await sleepInBackground(clock, skippableMs);
       const before = protocolClock.now();
-      const isRecovering = clock.now() < this.#recoveredAt;
+      const isRecovering = clock.now() < recovery.endsAt;
       await sleepInBackground(clock, 1000);
       // Leases and polls are paused while a transaction blocks the test database, so recovery takes that much longer.
-      const pausedMs = Math.round(1000 - (protocolClock.now() - before));
-      if (clock.now() >= giveUpAt) continue;
-      if (isRecovering) this.#recoveredAt += pausedMs;
+      const pausedMs = Math.min(Math.round(1000 - (protocolClock.now() - before)), pauseBudgetMs);
+      pauseBudgetMs -= pausedMs;
+      if (isRecovering) recovery.endsAt += pausedMs;
       world.workExpectedAt += pausedMs;
     }
   }

@@ -8,14 +8,14 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { FaultPlan } from './event-faults.js';
 import { faultsAt, isCallPhase, type FaultPhase, type FaultPoint, type PointFault } from './fault-points.js';
-import type { History } from './history.js';
 import { onTestTimeout } from './test-timeout.js';
+import type { AppWorld } from './world.js';
 
 /** Options of {@link exploreFaults}. */
 export interface ExploreFaultsOptions {
   /**
    * The maximum number of runs with a fault. Each fault point needs two runs: a crash and a freeze. A point at a call
-   * of a {@link fake} needs a third run, in which the call fails.
+   * of a {@link fake} needs a third run, in which the call fails. So does a statement with `sqlFaults`.
    *
    * @defaultValue 60, plus the runs for the points of fakes, statements and checkpoints
    */
@@ -43,21 +43,41 @@ export interface FaultCoverage {
     readonly faults: readonly string[];
     readonly isCovered: boolean;
   }[];
+  /** Counts the faults that were not injected. The property is not enumerable. */
+  readonly untried?: {
+    /** Those at the first visit of a point. Raise `maxRuns` to try them. */
+    readonly firstVisits: number;
+    /** Those at later visits, such as a second job or request. Raise `maxRuns` to try them. */
+    readonly laterVisits: number;
+    /** The failures of SQL statements and commits that need the option `sqlFaults` of {@link openTestApp}. */
+    readonly sqlFaults: number;
+  };
 }
 
 /** One occurrence of a fault point in a run. */
 interface Visit extends Pick<FaultPoint, 'label' | 'phase' | 'faults'> {
   /** How many times the run has reached this point, including this visit. */
   readonly pass: number;
+  /** Whether no earlier visit of this point followed the same calls, as with the first request of another kind. */
+  readonly isNewPath: boolean;
+}
+
+/** What one run of the scenario has found. */
+interface RunResult {
+  readonly visits: Visit[];
+  wasInjected: boolean;
+  readonly worlds: AppWorld[];
 }
 
 /** The state that one run's test apps share with `exploreFaults`. */
-interface ExplorationRun {
+export interface ExplorationRun {
   readonly plan: FaultPlan;
   readonly replay: string;
   /** Aborts when the test runner has given up on the test. */
   readonly timedOut: AbortSignal;
-  readonly opened: { readonly history: History; close(): Promise<void> }[];
+  /** The queues, consumers, sagas and relays that retry work even without a fault. */
+  readonly usualRetrySources: ReadonlySet<string>;
+  readonly opened: { readonly world: AppWorld; close(): Promise<void> }[];
 }
 
 /** Holds the current run while a scenario's code executes. */
@@ -83,7 +103,7 @@ const nameOf = (fault: PointFault, { label, pass }: Visit): string => `${fault} 
  * Finds the bugs that one fault can cause. It runs a scenario without faults, records its fault points, and
  * runs it again with a fault at each. The points are the start and the end of each handler, step, request and function
  * under a lock, each timer, and both sides of each write to the app, SQL statement and call of a {@link fake}. Any
- * remaining runs inject faults at later occurrences of the same points.
+ * remaining runs inject faults at later visits of the same points, first at those that follow different calls.
  *
  * @param scenario - creates its fakes, calls `openTestApp`, does its work in `withFaults`, and throws if the result is
  *   wrong
@@ -102,36 +122,60 @@ export async function exploreFaults(
   signal?.throwIfAborted();
   const timeout = new AbortController();
   onTestTimeout(() => timeout.abort());
-  const { visits, wasInjected } = await runWith(scenario, replay, timeout.signal);
-  const points = visits.filter((visit) => visit.pass === 1 && faultsAt(visit).length > 0);
+  const first = await runWith(scenario, replay, timeout.signal, new Set());
+  const { visits } = first;
   if (replay !== undefined) {
-    if (wasInjected) return coverageOf(points, new Set([replay]), 1);
+    if (first.wasInjected) return coverageOf(first, new Set([replay]), 1);
     throw new InvalidOptionError(
       'replay',
       replay,
       'a fault at a point that the scenario reaches; leave it out to try all',
     );
   }
-  if (points.length === 0) {
+  if (pointsOf(visits).length === 0) {
     const remedy = 'call openTestApp in it, and start the work of the members inside withFaults';
     throw new QuorateError('simulation-failed', `the scenario reached no fault point; ${remedy}`);
   }
-  const faults = options.maxRuns === undefined ? defaultFaults(visits) : rankFaults(visits).slice(0, options.maxRuns);
+  const usual = options.maxRuns === undefined ? defaultFaults(visits) : rankFaults(visits).slice(0, options.maxRuns);
+  const faults = preferNewPaths(usual, visits);
+  const retrySources = new Set(first.worlds.flatMap(({ recovery }) => [...recovery.retrySources]));
   const tried = new Set<string>();
   for (const fault of faults) {
     signal?.throwIfAborted();
-    if ((await runWith(scenario, fault, timeout.signal)).wasInjected) tried.add(fault);
+    if ((await runWith(scenario, fault, timeout.signal, retrySources)).wasInjected) tried.add(fault);
   }
-  return coverageOf(points, tried, faults.length);
+  return coverageOf(first, tried, faults.length);
 }
 
-function coverageOf(points: readonly Visit[], tried: ReadonlySet<string>, runs: number): FaultCoverage {
-  const list = points.map((point) => {
+const pointsOf = (visits: readonly Visit[]): Visit[] =>
+  visits.filter((visit) => visit.pass === 1 && faultsAt(visit).length > 0);
+
+function coverageOf({ visits, worlds }: RunResult, tried: ReadonlySet<string>, runs: number): FaultCoverage {
+  const list = pointsOf(visits).map((point) => {
     const faults = faultsAt(point).filter((fault) => tried.has(nameOf(fault, point)));
     return { point: point.label, faults, isCovered: faults.length === faultsAt(point).length };
   });
   const covered = list.filter(({ isCovered }) => isCovered).length;
-  return Object.defineProperty({ points: list.length, covered, runs, list }, 'list', { enumerable: false });
+  const countUntried = (isFirst: boolean): number =>
+    rankFaults(visits.filter(({ pass }) => (pass === 1) === isFirst)).filter((fault) => !tried.has(fault)).length;
+  const sqlFaults = new Set(worlds.flatMap(({ faultPoints }) => [...faultPoints.untriedSqlFaults])).size;
+  const untried = { firstVisits: countUntried(true), laterVisits: countUntried(false), sqlFaults };
+  const hidden = { enumerable: false };
+  return Object.defineProperties(
+    { points: list.length, covered, runs, list, untried },
+    { list: hidden, untried: hidden },
+  );
+}
+
+/**
+ * Returns as many faults as `chosen` has. Those at first visits stay. Among later visits, one with a new path takes the
+ * place of one that repeats a path, since all requests share their points.
+ */
+function preferNewPaths(chosen: readonly string[], visits: readonly Visit[]): string[] {
+  const atFirstVisits = new Set(rankFaults(pointsOf(visits)));
+  const onNewPaths = visits.filter(({ pass, isNewPath }) => pass > 1 && isNewPath);
+  const preferred = [...chosen.filter((fault) => atFirstVisits.has(fault)), ...rankFaults(onNewPaths, true)];
+  return [...new Set([...preferred, ...chosen])].slice(0, chosen.length);
 }
 
 /**
@@ -144,10 +188,10 @@ function defaultFaults(visits: readonly Visit[]): string[] {
   return rankFaults(visits).filter((fault, index) => index < BASE_RUNS + callRuns || others.has(fault));
 }
 
-function rankFaults(visits: readonly Visit[]): string[] {
+function rankFaults(visits: readonly Visit[], ignoresPass = false): string[] {
   return visits
     .flatMap((visit) => faultsAt(visit).map((fault) => ({ visit, fault, rank: RANKS[fault][visit.phase]! })))
-    .sort((a, b) => a.visit.pass - b.visit.pass || a.rank - b.rank)
+    .sort((a, b) => (ignoresPass ? 0 : a.visit.pass - b.visit.pass) || a.rank - b.rank)
     .map(({ visit, fault }) => nameOf(fault, visit));
 }
 
@@ -159,12 +203,15 @@ async function runWith(
   scenario: () => unknown,
   name: string | undefined,
   timedOut: AbortSignal,
-): Promise<{ visits: Visit[]; wasInjected: boolean }> {
-  const result = { visits: [] as Visit[], wasInjected: false };
-  const passes = new Map<string, number>();
+  usualRetrySources: ReadonlySet<string>,
+): Promise<RunResult> {
+  const result: RunResult = { visits: [], wasInjected: false, worlds: [] };
+  const [passes, paths] = [new Map<string, number>(), new Set<string>()];
   const plan: FaultPlan = (point) => {
+    const path = `${point.label}\n${point.path}`;
     const { label } = point;
-    const visit = { ...point, pass: (passes.get(label) ?? 0) + 1 };
+    const visit = { ...point, pass: (passes.get(label) ?? 0) + 1, isNewPath: !paths.has(path) };
+    paths.add(path);
     passes.set(label, visit.pass);
     result.visits.push(visit);
     const fault = FAULTS.find((candidate) => nameOf(candidate, visit) === name);
@@ -175,14 +222,15 @@ async function runWith(
     name === undefined
       ? 'The scenario fails even without a fault.'
       : `Replay: exploreFaults(scenario, { replay: ${JSON.stringify(name)} })`;
-  const run: ExplorationRun = { plan, replay, timedOut, opened: [] };
+  const run: ExplorationRun = { plan, replay, timedOut, usualRetrySources, opened: [] };
   try {
     await exploration.run(run, scenario);
     for (const app of run.opened) await app.close();
+    result.worlds.push(...run.opened.map(({ world }) => world));
     return result;
   } catch (error) {
     for (const app of run.opened) await app.close().catch(() => {}); // the original error is more useful
-    throw run.opened.at(-1)?.history.explain(error) ?? error;
+    throw run.opened.at(-1)?.world.history.explain(error) ?? error;
   } finally {
     if (!timedOut.aborted) exploration.disable(); // after a timeout, the next test may be using it
   }

@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Activity } from '../../../base/waiting/simulated.js';
+import { captureStack, type Origin } from './origin.js';
 import type { SimulatedProcess } from './process.js';
 
 /** The phase of the user's code in which a fault can be injected. */
@@ -19,8 +20,11 @@ export interface FaultPoint {
   readonly label: string;
   /** A human-readable description of the point. */
   readonly description: string;
-  /** For a timer: captures the stack of the code that set the timer. */
-  readonly origin?: Error | undefined;
+  /** The code that made the call or set the timer. */
+  readonly origin?: Origin | undefined;
+  readonly activity?: Pick<RunningActivity, 'code' | 'origin' | 'previousOrigin'>;
+  /** The distinct calls that led here. It tells apart the kinds of requests or jobs that share a label. */
+  readonly path?: string;
   /**
    * Returns the faults that can be injected here; by default, a crash and a freeze. It is a function because a fake's
    * method may turn out to be asynchronous only after it has been called.
@@ -47,7 +51,23 @@ interface RunningActivity extends Activity {
   readonly calls: Map<string, number>;
   /** How many of its writes are in flight. */
   openWrites: number;
+  /** The code that passed the handler, step or request to quorate. */
+  readonly origin: Origin | undefined;
+  /** The code that made the latest call. */
+  previousOrigin?: Origin | undefined;
+  /** The distinct calls that it has made, up to `MAX_PATH_CALLS`. */
+  readonly path: Set<string>;
 }
+
+/** Details of a call that only its caller knows. */
+export interface CallDetails {
+  /** Tells apart calls with the same name, as the text of a statement does. @defaultValue the name */
+  readonly signature?: string;
+  /** @defaultValue the current stack */
+  readonly origin?: Origin | undefined;
+}
+
+const MAX_PATH_CALLS = 20;
 
 /** The maximum number of jobs, saga steps and stream records that are tracked to report duplicate executions. */
 const MAX_TRACKED_ITEMS = 10_000;
@@ -68,6 +88,9 @@ export class FaultPoints {
    * error with which the call must reject.
    */
   inject: ((point: FaultPoint) => boolean | Error) | undefined;
+  /** The labels of the points whose statement would fail in some run, if the option `sqlFaults` were set. */
+  readonly untriedSqlFaults = new Set<string>();
+  readonly #originsByCode = new Map<string, Origin>();
   readonly #context = new AsyncLocalStorage<{
     readonly running: RunningActivity | undefined;
     readonly isInWrite: boolean;
@@ -84,6 +107,21 @@ export class FaultPoints {
     return [...this.#running].some(({ item }) => item !== undefined);
   }
 
+  /** Like `isBusy`, but a frozen process does not count. */
+  get isRunningHandler(): boolean {
+    return [...this.#running].some(({ item, owner }) => item !== undefined && owner.isAlive && !owner.isFrozen);
+  }
+
+  /** Captures the current stack, if a fault can be injected. */
+  captureOrigin(): Origin | undefined {
+    return this.inject && [captureStack()];
+  }
+
+  /** Records that the current stack passes the named handler or step to quorate. */
+  recordOrigin(code: string): void {
+    if (!this.#originsByCode.has(code)) evictOldest(this.#originsByCode.set(code, [captureStack()]), MAX_TRACKED_ITEMS);
+  }
+
   /** Describes the work that ran more than once. */
   get repeats(): string[] {
     return [...this.#processesByWork]
@@ -98,12 +136,24 @@ export class FaultPoints {
    * Runs user code (a handler, saga step, request or function under a lock), with a fault point before it and another
    * after it.
    */
-  async run<Result>(simProcess: SimulatedProcess, activity: Activity, work: () => Result): Promise<Awaited<Result>> {
-    const running = { ...activity, owner: simProcess, waits: 0, openWrites: 0, calls: new Map<string, number>() };
+  async run<Result>(
+    simProcess: SimulatedProcess,
+    activity: Activity,
+    work: () => Result,
+    origin = this.#originOf(activity),
+  ): Promise<Awaited<Result>> {
+    const progress = { waits: 0, openWrites: 0, calls: new Map<string, number>(), path: new Set<string>() };
+    const running: RunningActivity = { ...activity, ...progress, owner: simProcess, origin };
     const { code, item } = activity;
     const name = nameOf(activity);
     const reachPhase = (phase: FaultPhase, when: string): Promise<void> | undefined =>
-      this.reach({ owner: simProcess, phase, label: `${code}: ${phase}`, description: `in ${name}, ${when}` });
+      this.reach({
+        ...contextOf(running),
+        owner: simProcess,
+        phase,
+        label: `${code}: ${phase}`,
+        description: `in ${name}, ${when}`,
+      });
     const recovery = reachPhase('start', 'just before it began');
     if (recovery) await recovery;
     if (item !== undefined) this.#recordRun(name, simProcess.id);
@@ -121,16 +171,18 @@ export class FaultPoints {
     owner: SimulatedProcess,
     work: () => Result,
     respond: (result: Awaited<Result>) => void,
+    origin?: Origin,
   ): Promise<void> {
     let running: RunningActivity | undefined;
     const handle = (): Result => {
       running = this.#activityOf(owner);
       return work();
     };
-    respond(await this.run(owner, { code: 'a request' }, handle));
+    respond(await this.run(owner, { code: 'a request' }, handle, origin));
     if (!running?.openWrites) return;
     const description = 'after it answered a request, with a write that it had not awaited';
     this.inject?.({
+      ...contextOf(running),
       owner,
       phase: 'after',
       label: 'a request: after its response',
@@ -142,9 +194,8 @@ export class FaultPoints {
   /** Adds a fault point just before a timer's callback. */
   timer(simProcess: SimulatedProcess, callback: () => void): () => void {
     const pointAt = this.#beginWait(simProcess, 'timer');
-    const origin = this.inject && new Error();
     return () => {
-      if (this.inject?.({ ...pointAt('timer', 'before its timer fired'), origin }) === true) simProcess.call(callback);
+      if (this.inject?.(pointAt('timer', 'before its timer fired')) === true) simProcess.call(callback);
       else callback();
     };
   }
@@ -163,9 +214,14 @@ export class FaultPoints {
    * Performs a write that has reached the engine. It gets fault points if the user's code caused it, unless it is part
    * of a call that already has them.
    */
-  engineWrite<Result>(simProcess: SimulatedProcess, call: string, send: () => Promise<Result>): Promise<Result> {
+  engineWrite<Result>(
+    simProcess: SimulatedProcess,
+    call: string,
+    send: () => Promise<Result>,
+    details?: CallDetails,
+  ): Promise<Result> {
     if (this.#activityOf(simProcess) === undefined || this.isInWrite) return send();
-    return this.#sendBetween(...this.pointsOfCall(simProcess, call), send);
+    return this.#sendBetween(...this.pointsOfCall(simProcess, call, details), send);
   }
 
   /** Whether the running code belongs to a handler, step, request or function under a lock. */
@@ -179,13 +235,19 @@ export class FaultPoints {
   }
 
   /** Creates the points before and after the effect of a new call. Pass them to {@link reach}. */
-  pointsOfCall(owner: SimulatedProcess, call: string): [before: FaultPoint, after: FaultPoint] {
+  pointsOfCall(
+    owner: SimulatedProcess,
+    call: string,
+    details: CallDetails = {},
+  ): [before: FaultPoint, after: FaultPoint] {
     const running = this.#activityOf(owner);
     const count = (running?.calls.get(call) ?? 0) + 1;
     running?.calls.set(call, count);
     const activity = running ?? { code: 'the program' };
+    const context = this.#recordCall(running, details.signature ?? call, details.origin);
     const numbered = (number: number): string => (number === 1 ? call : `${call} (call ${number})`);
     const pointAt = (phase: FaultPhase): FaultPoint => ({
+      ...context,
       owner,
       phase,
       label: `${activity.code}: ${phase} ${numbered(Math.min(count, MAX_DISTINCT_CALLS))}`,
@@ -205,6 +267,23 @@ export class FaultPoints {
 
   close(): void {
     this.#context.disable();
+  }
+
+  /** The code of a compensation ends with the code of its step. */
+  #originOf({ code }: Activity): Origin | undefined {
+    return this.#originsByCode.get(code.replace(/^the \w+ of (?=the step )/, '')) ?? this.captureOrigin();
+  }
+
+  /** Adds a call to the path of its activity, and returns the fields that the call's points share. */
+  #recordCall(
+    running: RunningActivity | undefined,
+    signature: string,
+    origin = this.captureOrigin(),
+  ): Pick<FaultPoint, 'origin' | 'activity' | 'path'> {
+    if (running !== undefined && running.path.size < MAX_PATH_CALLS) running.path.add(signature);
+    const context = { ...contextOf(running), origin };
+    if (running !== undefined) running.previousOrigin = origin;
+    return context;
   }
 
   #activityOf(simProcess: SimulatedProcess): RunningActivity | undefined {
@@ -232,9 +311,10 @@ export class FaultPoints {
     const running = this.#activityOf(simProcess);
     const location = running ? `${running.code}: wait ${++running.waits}, ${wait}` : `the program: ${wait}`;
     const name = running ? nameOf(running) : 'the program';
+    const context = this.#recordCall(running, wait);
     return (phase, when) => {
       const label = phase === 'committed' ? `${location} committed` : location;
-      return { owner: simProcess, phase, label, description: `in ${name}, ${when}` };
+      return { ...context, owner: simProcess, phase, label, description: `in ${name}, ${when}` };
     };
   }
 
@@ -255,11 +335,11 @@ export class FaultPoints {
   }
 }
 
-/** The first frames of a stack that are in neither Node.js nor the simulator. */
-export function userFrames(origin: Error | undefined): string[] {
-  const frames = origin?.stack?.split('\n').slice(1) ?? [];
-  const ownFolder = /([^\s(]+[\\/])[^\\/]+$/.exec(frames[0] ?? '')?.[1] ?? '';
-  return frames.filter((frame) => !frame.includes(ownFolder) && !/node:|<anonymous>\)/.test(frame)).slice(0, 2);
+/** The fields that a point takes from the current state of its activity. */
+function contextOf(running: RunningActivity | undefined): Pick<FaultPoint, 'activity' | 'path'> {
+  if (running === undefined) return {};
+  const { code, origin, previousOrigin, path } = running;
+  return { activity: { code, origin, previousOrigin }, path: [...path].join('\n') };
 }
 
 function nameOf({ code, item }: Activity): string {

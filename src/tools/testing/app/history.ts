@@ -21,7 +21,7 @@ export class History {
   readonly #explainedErrors = new WeakSet<Error>();
   readonly #points: FaultPoints;
   readonly #replay: string | undefined;
-  #faults: string[] = [];
+  #faults: { readonly text: string; readonly locate: () => readonly string[] }[] = [];
   #frozenSummary: string | undefined;
   #hash = 0;
 
@@ -39,11 +39,9 @@ export class History {
   }
 
   /** Records a fault that was injected into the user's code. Error messages list the last three. */
-  addFault(event: string, frames: readonly string[]): void {
-    this.#faults = [
-      ...this.#faults.slice(-2),
-      [`Fault: ${event}`, ...frames.map((frame) => frame.replace('at', 'set in'))].join('\n'),
-    ];
+  addFault(event: string, timerFrames: readonly string[], locate = (): readonly string[] => []): void {
+    const text = [`Fault: ${event}`, ...timerFrames.map((frame) => frame.replace('at', 'set in'))].join('\n');
+    this.#faults = [...this.#faults.slice(-2), { text, locate }];
   }
 
   /** Freezes the summary, so that later errors do not show the test app's shutdown. */
@@ -54,9 +52,15 @@ export class History {
   #summary(): string {
     const repeats = this.#points.repeats.slice(-MAX_REPEATS).map((text) => `Repeated: ${text}`);
     const events = `in the simulation with ${this.format(MAX_SHOWN)}`;
+    const places = this.#faults.flatMap(({ locate }) => {
+      const lines = locate();
+      return lines.length > 0 ? `Where: ${lines.join('\n  ')}` : [];
+    });
     const rest =
-      this.#replay === undefined ? [events, `Replay: openTestApp({ seed: ${this.#seed} })`] : [this.#replay, events];
-    return [...this.#faults, ...repeats, ...rest].join('\n');
+      this.#replay === undefined
+        ? [...places, events, `Replay: openTestApp({ seed: ${this.#seed} })`]
+        : [this.#replay, ...places, events];
+    return [...this.#faults.map(({ text }) => text), ...repeats, ...rest].join('\n');
   }
 
   /** Adds a message to the hash, without logging it. */

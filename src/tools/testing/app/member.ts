@@ -19,6 +19,7 @@ import type { Member } from '../state/members.js';
 import { checkDefinition } from '../state/options.js';
 import { createSimulatedApp, createAppSettings } from './apps.js';
 import { tearingFiles, type TearingFiles } from './files.js';
+import type { Origin } from './origin.js';
 import { SimulatedProcess } from './process.js';
 import type { TestAppOptions, TestHost, TestProgram } from './test-app.js';
 import type { AppWorld } from './world.js';
@@ -123,12 +124,15 @@ export class SimulatedMember implements Member {
   }
 
   /** Runs `work` in the process, once its program has started. */
-  async run<Value>(work: (app: RunningApp, started: unknown) => Value | PromiseLike<Value>): Promise<Value> {
+  async run<Value>(
+    work: (app: RunningApp, started: unknown) => Value | PromiseLike<Value>,
+    origin?: Origin,
+  ): Promise<Value> {
     const { owner } = this.#running;
     const { promise, resolve, reject } = deferred<Value>();
-    this.#runInProcess((app, started) => this.#world.faultPoints.serve(owner, () => work(app, started), resolve)).catch(
-      reject,
-    );
+    this.#runInProcess((app, started) =>
+      this.#world.faultPoints.serve(owner, () => work(app, started), resolve, origin),
+    ).catch(reject);
     return promise;
   }
 

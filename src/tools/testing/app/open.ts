@@ -17,7 +17,7 @@ import { onTestTimeout } from './test-timeout.js';
 import { AppWorld } from './world.js';
 import '../../../services/app/embedded/add-job-type.js';
 
-const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state sagas program database` as const;
+const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state sagas program database sqlFaults` as const;
 
 /**
  * Runs an application in several simulated processes that share an in-process database, each with the real SQL engine.
@@ -53,8 +53,9 @@ export function openTestApp<State extends AnyState = AnyState, Result = unknown>
   main?: TestProgram<State, Result>['start'],
 ): Promise<TestApp<State, Result>>;
 export async function openTestApp(rawOptions: object = {}, main?: unknown): Promise<unknown> {
-  const options: TestAppOptions & { readonly database?: object } = rawOptions;
+  const options: TestAppOptions & { readonly database?: object; readonly sqlFaults?: unknown } = rawOptions;
   checkOptionKeys('openTestApp', checkOptions('options', options), KEYS);
+  checkSqlFaults(options);
   const settings = checkSettings('openTestApp', pickOptions(options, 'members seed wallMs electionTimeoutMs'));
   const state = checkDefinition<AnyState>(options.state ?? defineState({}, {}));
   const program = resolveProgram(options, main as TestProgram['start'] | undefined);
@@ -65,7 +66,7 @@ export async function openTestApp(rawOptions: object = {}, main?: unknown): Prom
   timedOut?.throwIfAborted();
   // During exploration, the trace already records the errors.
   const quietOptions = explorationRun && options.log === undefined && { onError() {} };
-  const world = new AppWorld({ ...settings, options: { ...quietOptions, ...options } }, explorationRun?.replay);
+  const world = new AppWorld({ ...settings, options: { ...quietOptions, ...options } }, explorationRun);
   const members = new Members(world, (id) => new SimulatedMember(id, state, world, program));
   const restoreGlobals = simulateGlobals(world);
   let restoreData: (() => void) | undefined;
@@ -73,7 +74,7 @@ export async function openTestApp(rawOptions: object = {}, main?: unknown): Prom
     restoreGlobals();
     if (explorationRun === undefined || timedOut?.aborted) restoreData?.(); // a scenario can read its rows until it ends
   });
-  explorationRun?.opened.push({ history: world.history, close: () => testApp.close().finally(restoreData) });
+  explorationRun?.opened.push({ world, close: () => testApp.close().finally(restoreData) });
   try {
     restoreData = fixture?.attach(world);
     await testApp.run(() => members.open());
@@ -82,6 +83,12 @@ export async function openTestApp(rawOptions: object = {}, main?: unknown): Prom
     throw error;
   }
   return testApp;
+}
+
+function checkSqlFaults({ sqlFaults = false, database }: { sqlFaults?: unknown; database?: unknown }): void {
+  if (typeof sqlFaults !== 'boolean') throw new InvalidOptionError('sqlFaults', sqlFaults, 'true or false');
+  if (sqlFaults && database === undefined)
+    throw new InvalidOptionError('sqlFaults', sqlFaults, 'left out, unless you also pass the option database');
 }
 
 /** Aborts when the current test times out. With `node:test`, this must be called before the first `await`. */
@@ -166,7 +173,7 @@ function createTestApp(
     },
     run,
     advance: (ms) => world.perform(() => driver.advance(ms)),
-    runOn: (id, work) => run(() => members.get(id).run(checkFunction('work', work))),
+    runOn: (id, work) => run(() => members.get(id).run(checkFunction('work', work), world.faultPoints.captureOrigin())),
     leader: () => (world.database ? refuseLeader() : run(() => members.awaitLeader())),
     crash: (id) => interrupt(id, (member) => member.crash()),
     stop: (id) => interrupt(id, (member) => members.stop(member)),

@@ -3,17 +3,25 @@
  * simulated environment, the `world`.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { evictOldest } from '../../../base/collections/evict.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import type { SimulatedClock } from '../../../base/waiting/simulated.js';
+import { UNSKIPPED_MS } from './recovery.js';
 import type { AppWorld } from './world.js';
 
 /** Tracks which simulated process the running code belongs to. */
 export const processes = new AsyncLocalStorage<SimulatedProcess>();
 
-/** A job or saga that is due within this time counts as pending work, so the test keeps waiting for it. */
+/**
+ * A job or saga that is due within this time counts as pending work, even if no fault has delayed it. Later work is
+ * delayed on purpose, and the test decides whether to wait for it.
+ */
 const SOON_MS = 60_000;
+
+/** The maximum number of leases that a process tracks. Beyond it, the oldest are forgotten. */
+const MAX_LEASES = 10_000;
 
 /**
  * One incarnation of a program. All its timers, messages and disk operations complete through {@link call}. A crash
@@ -32,6 +40,11 @@ export class SimulatedProcess {
   readonly appClock: SimulatedClock;
   #isAlive = true;
   #freezes = 0;
+  /** The time that was skipped while the process was frozen. It counts on `appClock`, so that leases expire there too. */
+  #frozenSkipMs = 0;
+  /** The takeover time of each lease, by the function that tells whether it is held. */
+  readonly #leases = new Map<() => boolean, number>();
+  readonly #skipListeners: ((advance: (expiresAt: number) => number) => void)[] = [];
   readonly #queuedCallbacks: (() => void)[] = [];
 
   /** @param offsetMs - returns how far the wall clock of this process is ahead of the simulation's */
@@ -41,13 +54,14 @@ export class SimulatedProcess {
     this.id = id;
     this.world = world;
     this.random = random;
+    world.liveProcesses.add(this);
     this.clock = { ...clock, wall, after: (ms, callback) => this.#after(clock, ms, callback) };
     this.appClock = {
       ...appClock,
       wall,
       now: () => {
         world.recordUse(this);
-        return appClock.now();
+        return appClock.now() + this.#frozenSkipMs;
       },
       after: (ms, callback) => this.#after(appClock, ms, callback),
       withLeaps: this.clock,
@@ -58,6 +72,10 @@ export class SimulatedProcess {
       },
       observeWrite: (name, send) =>
         world.faultPoints.engineWrite(this, name.includes('.') ? name : `the command ${name}`, send),
+      observeLease: (takeoverMs, isHeld) => void evictOldest(this.#leases.set(isHeld, takeoverMs), MAX_LEASES),
+      observeRetry: (source, delayMs, error) => world.recovery.expectRetry(this, source, delayMs, error),
+      observeOrigin: (code) => world.faultPoints.recordOrigin(code),
+      onLeaseSkip: (listener) => void this.#skipListeners.push(listener),
       expectWork(dueInMs, pollMs) {
         appClock.expectWork!(dueInMs, pollMs);
         if (dueInMs <= SOON_MS) world.expectWork(dueInMs + 1000);
@@ -73,6 +91,21 @@ export class SimulatedProcess {
     return this.#freezes > 0;
   }
 
+  /** For each lease that the process holds, how long others may need to take it over. */
+  get takeoverTimes(): number[] {
+    return [...new Set([...this.#leases].flatMap(([isHeld, ms]) => (isHeld() ? [ms] : [])))];
+  }
+
+  /** Called when the simulation has skipped idle time. */
+  onSkip(ms: number): void {
+    if (!this.world.recovery.expiresLeases) return;
+    if (this.isFrozen) return void (this.#frozenSkipMs += ms);
+    this.call(() => {
+      const earliest = this.appClock.now() + UNSKIPPED_MS;
+      for (const listener of this.#skipListeners) listener((at) => Math.min(at, Math.max(at - ms, earliest)));
+    });
+  }
+
   /** Runs `work` immediately, in the async context of this process. */
   enter<Result>(work: () => Result): Result {
     return processes.run(this, work);
@@ -86,6 +119,8 @@ export class SimulatedProcess {
 
   kill(): void {
     this.#isAlive = false;
+    this.world.liveProcesses.delete(this);
+    this.world.recovery.expectTakeover(this);
     this.world.database?.rollBack(this);
   }
 

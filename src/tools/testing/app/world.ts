@@ -13,9 +13,11 @@ import type { App } from '../../../services/app/app.js';
 import type { Settings } from '../state/options.js';
 import { World } from '../state/world.js';
 import type { SharedSession } from './database/session.js';
+import type { ExplorationRun } from './explore.js';
 import { FaultPoints } from './fault-points.js';
 import { History } from './history.js';
 import { processes, SimulatedProcess } from './process.js';
+import { Recovery } from './recovery.js';
 
 /** How long the virtual clock keeps running after the test calls a member's app directly, in milliseconds. */
 const DIRECT_CALL_MS = 100;
@@ -26,6 +28,9 @@ export class AppWorld extends World {
   /** The process of the test itself and of its clients. It never crashes. */
   readonly test: SimulatedProcess;
   readonly faultPoints = new FaultPoints();
+  readonly recovery: Recovery;
+  /** The processes that are alive. */
+  readonly liveProcesses = new Set<SimulatedProcess>();
   /** The app is not idle before this time. */
   workExpectedAt = 0;
   /**
@@ -43,9 +48,12 @@ export class AppWorld extends World {
   #released = deferred();
   #hasWarned = false;
 
-  /** @param replay - instructions for repeating the run, shown in error messages */
-  constructor(settings: Settings, replay?: string) {
+  constructor(settings: Settings, { replay, usualRetrySources }: Partial<ExplorationRun> = {}) {
     super(settings, true);
+    this.recovery = new Recovery(this.timeline, usualRetrySources);
+    // A handler renews its lease by a clock that stands still during a skip.
+    this.timeline.maySkip = () => !(this.recovery.expiresLeases && this.faultPoints.isRunningHandler);
+    this.timeline.onSkip = (ms) => this.liveProcesses.forEach((simProcess) => simProcess.onSkip(ms));
     this.history = new History(settings.seed, this.timeline.clock, this.faultPoints, replay);
     this.test = new SimulatedProcess('the test', this, this.random('test'));
   }

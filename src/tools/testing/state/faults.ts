@@ -48,7 +48,7 @@ export interface FaultOptions {
 interface Extension {
   /** Whether to inject faults at random times. */
   readonly injectsTimedFaults: boolean;
-  /** Runs after the timed faults have ended, and before the members catch up. */
+  /** Runs after the timed faults have ended, and before the members catch up. Idle time is skipped meanwhile. */
   readonly beforeRepair?: (hasFailed: boolean) => Promise<void>;
 }
 
@@ -102,16 +102,14 @@ export class RandomFaults {
       ? this.#injectUntil(done.signal).catch(recordFailure)
       : Promise.resolve();
     const repair = async (): Promise<void> => {
-      await injecting;
-      await this.#undo();
-      await extension.beforeRepair?.(failures.length > 0);
-      await this.#members.settleStart(this.#members.all);
-      await this.#members.catchUp();
+      await driver.call(injecting.then(() => this.#undo()));
+      if (extension.beforeRepair) await driver.keep(extension.beforeRepair(failures.length > 0));
+      await driver.call(this.#members.settleStart(this.#members.all).then(() => this.#members.catchUp()));
     };
     const value = await (async () => workload())().catch(recordFailure);
     done.abort();
     network.disturbances = previousDisturbances;
-    if (!this.#members.isClosed) await driver.call(repair()).catch(recordFailure);
+    if (!this.#members.isClosed) await repair().catch(recordFailure);
     this.#options = null;
     if (failures.length > 0) throw failures[0];
     return value as Value;

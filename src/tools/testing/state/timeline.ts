@@ -45,6 +45,10 @@ export const APP_MAX_SKIP_FRACTION = 1;
 export class Timeline {
   /** While true, `protocolClock` stands still and its timers do not fire, but the test's clock keeps advancing. */
   isProtocolPaused = false;
+  /** Whether idle time may be skipped now. */
+  maySkip = (): boolean => true;
+  /** Called after each skip of idle time, with its length. */
+  onSkip: ((ms: number) => void) | undefined;
   #now = 0;
   /** The total idle time that has been skipped. */
   #skippedMs = 0;
@@ -107,11 +111,11 @@ export class Timeline {
       if (ms <= MAINTENANCE_MS) return this.protocolClock.after(ms, callback);
       // Stop skipping time shortly before a long timer is due. That gives the paused short timers a chance to run
       // first, such as a lease renewal that cancels this timer.
-      const cancels = [this.#preventSkipsBefore(ms, MAINTENANCE_MS), this.programClock.after(ms, callback)];
+      const cancels = [this.preventSkipsBefore(ms, MAINTENANCE_MS), this.programClock.after(ms, callback)];
       return () => cancels.forEach((cancel) => cancel());
     },
     expectWork: (dueInMs, pollMs) => {
-      if (dueInMs < Infinity) this.#preventSkipsBefore(dueInMs + pollMs, 2 * pollMs);
+      if (dueInMs < Infinity) this.preventSkipsBefore(dueInMs + pollMs, 2 * pollMs);
     },
   };
 
@@ -137,7 +141,7 @@ export class Timeline {
   }
 
   /** Prevents skipping time during the last `lastMs` before a deadline that is `ms` from now. */
-  #preventSkipsBefore(ms: number, lastMs: number): Cancel {
+  preventSkipsBefore(ms: number, lastMs: number): Cancel {
     return this.clock.after(Math.max(ms - lastMs, 0), () => this.#stayBusy(Math.min(ms, lastMs)));
   }
 
@@ -175,9 +179,10 @@ export class Timeline {
     const longestMs = Math.max(MAINTENANCE_MS, (this.#now - this.#activeAt) * this.#maxSkipFraction);
     const end = Math.min(this.#now + longestMs, nextAt(this.#exactTimers) - gapMs, limit - gapMs);
     const ms = Math.floor(end - this.#now); // an integer, to add no rounding errors to the protocol's time
-    if (ms < gapMs) return;
+    if (ms < gapMs || !this.maySkip()) return;
     this.#skippedMs += ms;
     this.#lastSkipEnd = this.#now += ms;
+    this.onSkip?.(ms);
   }
 }
 

@@ -7,6 +7,7 @@ import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import { asOneCall } from '../../../../base/core/outcome.js';
 import { reasonOf } from '../../../../base/core/reason.js';
 import type { Report } from '../../../../base/core/report.js';
+import { observeRetry } from '../../../../base/waiting/index.js';
 import { decideRetry, type RetryDecision } from '../../../../base/waiting/retry-decision.js';
 import { nullOnError } from '../../../../io/client/errors.js';
 import { checkValue } from '../../checks.js';
@@ -184,6 +185,7 @@ export class TaskRules {
     const { isDead, backoffMs } = this.#decideRetry(reason, task.record.attempts);
     const error = reasonOf(reason).slice(0, MAX_REASON_LENGTH);
     if (isDead) return this.#giveUp(task, reminder, error, signal);
+    observeRetry(this.#table.store.clock, 'tasks', backoffMs, reason);
     return this.requeue({ ...task.record, error }, task.revision, reminder, { afterMs: backoffMs, signal });
   }
 

@@ -12,6 +12,7 @@ import {
   retryForever,
   waitAtMost,
   WakeablePause,
+  observeLease,
 } from '../../../../base/waiting/index.js';
 import { Runner } from '../../../../base/waiting/runner.js';
 import { addWork, DRAIN_MS } from '../../../../base/waiting/work.js';
@@ -86,6 +87,8 @@ export class TaskWorker {
       report,
     });
     this.#freeSlots = options.concurrency;
+    // The session expires after one TTL, and other workers check it once per TTL.
+    observeLease(table.store.clock, 2 * options.ttlMs, () => this.#freeSlots < options.concurrency);
     this.#buffer = new ReminderBuffer(table);
     this.#wakeUp = new WakeablePause(table.store.clock);
     this.#slotFreed = new WakeablePause(table.store.clock);

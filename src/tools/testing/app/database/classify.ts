@@ -35,6 +35,9 @@ export const stripCommentsAndStrings = (text: string): string => text.replace(CO
 export const takesSessionLock = (text: string): boolean =>
   /\bpg_(try_)?advisory_lock(_shared)?\s*\(/i.test(stripCommentsAndStrings(text));
 
+/** A statement's text without its values, which is the same each time that the same code sends it. */
+export const signatureOf = (text: string): string => stripCommentsAndStrings(text).replace(/[\d$?,()\s]+/g, ' ');
+
 export function classify(text: string): StatementKind {
   const control = transactionControlOf(text);
   if (control !== undefined) return { name: control.toUpperCase(), control, isWrite: false, touchesUserData: false };

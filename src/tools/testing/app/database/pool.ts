@@ -1,19 +1,22 @@
 /**
  * A `pg`-compatible pool and connection for a simulated process. They add fault points around SQL statements: places
- * where the test can crash or freeze the process.
+ * where the test can crash or freeze the process, or make the statement fail.
  */
 import { EventEmitter } from 'node:events';
 import { ClosedError, InvalidOptionError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { sleepInBackground } from '../../../../base/waiting/index.js';
-import type { FaultPoint } from '../fault-points.js';
-import type { SimulatedProcess } from '../process.js';
+import type { FaultPoint, PointFault } from '../fault-points.js';
+import { captureStack, type Origin } from '../origin.js';
+import { processes, type SimulatedProcess } from '../process.js';
 import type { Statement, StatementResult } from './backend.js';
-import { classify, type StatementKind } from './classify.js';
+import { classify, signatureOf, type StatementKind } from './classify.js';
 import type { SharedSession } from './session.js';
 
 /** An isolated process retries its connection to the database every `RETRY_MS`, for up to `CONNECT_TIMEOUT_MS`. */
 const [RETRY_MS, CONNECT_TIMEOUT_MS] = [250, 60_000];
+
+type UserStatement = Statement & { readonly origin?: Origin };
 
 type QueryArguments = [statement: string | Statement, values?: unknown, callback?: unknown];
 
@@ -23,7 +26,7 @@ type QueryArguments = [statement: string | Statement, values?: unknown, callback
  */
 function runQuery(
   args: QueryArguments,
-  run: (statement: Statement) => Promise<StatementResult>,
+  run: (statement: UserStatement) => Promise<StatementResult>,
 ): Promise<StatementResult> | undefined {
   const [first, values] = args;
   const config = (typeof first === 'string' ? { text: first } : Object(first)) as Statement;
@@ -33,9 +36,29 @@ function runQuery(
       typeof first,
       'a string or an object with text; a test pool has no cursors',
     );
-  const result = run({ ...config, text: config.text, values: Array.isArray(values) ? values : config.values });
+  const statement = { ...config, text: config.text, values: Array.isArray(values) ? values : config.values };
+  const result = runWithOrigin(statement, run);
   const callback = args.at(-1) as (error: unknown, result?: StatementResult) => void;
   return typeof callback === 'function' ? void result.then((value) => callback(null, value), callback) : result;
+}
+
+/**
+ * Runs a statement, and records the stacks that may have the user's line. An ORM sends its statement from a promise
+ * callback, so only the chain of awaiting functions has that line. V8 follows the chain only from a callback whose
+ * promise has no other listener, hence the additional promise.
+ */
+function runWithOrigin(
+  statement: UserStatement,
+  run: (statement: UserStatement) => Promise<StatementResult>,
+): Promise<StatementResult> {
+  const isTraced = statement.origin === undefined && !statement.text.includes('quorate_');
+  const origin = isTraced ? processes.getStore()?.world.faultPoints.captureOrigin() : undefined;
+  if (origin === undefined) return run(statement);
+  const result = run({ ...statement, origin });
+  return Promise.resolve().then(() => {
+    origin.push(captureStack());
+    return result;
+  });
 }
 
 /**
@@ -48,6 +71,7 @@ export class TestConnection extends EventEmitter {
   readonly #id: NodeId;
   #lastQuery: Promise<unknown> = Promise.resolve();
   #hasUserStatements = false;
+  #isLost = false;
 
   constructor(session: SharedSession, owner: SimulatedProcess, id: NodeId) {
     super();
@@ -68,14 +92,15 @@ export class TestConnection extends EventEmitter {
 
   readonly release = (): void => void this.#lastQuery.then(() => this.#session.rollBack(this));
 
-  async #run(statement: Statement, kind: StatementKind): Promise<StatementResult> {
+  async #run(statement: UserStatement, kind: StatementKind): Promise<StatementResult> {
     const { world } = this.owner;
     if (!world.test.isAlive && this.owner === world.test) throw new ClosedError('the test app');
+    if (this.#isLost) throw new Error('Client has encountered a connection error and is not queryable');
     this.#hasUserStatements ||= kind.touchesUserData;
     if (kind.touchesUserData && kind.isWrite) world.timeline.recordWork();
     const release = world.holdQuietly();
     try {
-      return await this.#withFaultPoints(kind, async () => {
+      return await this.#withFaultPoints(statement, kind, async () => {
         if (!this.#session.isHeldBy(this)) await this.#untilReachable();
         return this.#session.send(this, statement);
       });
@@ -85,26 +110,61 @@ export class TestConnection extends EventEmitter {
   }
 
   /**
-   * Sends a statement, with fault points before and after it. Redundant points are omitted. A read needs no point
-   * before it, because a fault at the previous point has the same effect. Inside a transaction, a statement needs no
-   * point after it, because a crash before the next statement has the same effect. Freezes are not injected inside a
+   * Sends a statement, with fault points before and after it. Redundant faults are omitted. A read needs no crash or
+   * freeze before it, because one at the previous point has the same effect. Inside a transaction, a statement needs no
+   * point after it, because a fault before the next statement has the same effect. Freezes are not injected inside a
    * transaction, where they would block all processes.
    */
-  async #withFaultPoints(kind: StatementKind, send: () => Promise<StatementResult>): Promise<StatementResult> {
+  async #withFaultPoints(
+    { text, origin }: UserStatement,
+    kind: StatementKind,
+    send: () => Promise<StatementResult>,
+  ): Promise<StatementResult> {
     const { owner } = this;
     const { faultPoints } = owner.world;
     const { name, control, touchesUserData, isWrite } = kind;
     const isInTransaction = this.#session.isHeldBy(this);
     if (faultPoints.isInWrite) return send();
-    if (isWrite && !touchesUserData && !isInTransaction) return faultPoints.engineWrite(owner, name, send);
+    if (isWrite && !touchesUserData && !isInTransaction) return faultPoints.engineWrite(owner, name, send, { origin });
     const isBoundary = control === 'begin' || control === 'commit';
     if (!(isBoundary ? this.#hasUserStatements || faultPoints.isInActivity(owner) : touchesUserData)) return send();
-    const [before, after] = faultPoints.pointsOfCall(owner, name);
-    const crashOnly: FaultPoint = { ...before, faults: () => ['crash'] };
-    if (isWrite || isBoundary) await faultPoints.reach(isInTransaction ? crashOnly : before);
+    const [before, after] = faultPoints.pointsOfCall(owner, name, { origin, signature: signatureOf(text) });
+    const pauses: PointFault[] = isInTransaction ? ['crash'] : ['crash', 'freeze'];
+    await this.#reach(before, isWrite || isBoundary ? pauses : [], control === 'begin' ? undefined : 'rejection', kind);
     const result = await send();
-    if (!this.#session.isHeldBy(this)) await faultPoints.reach(after);
+    if (this.#session.isHeldBy(this)) return result;
+    await this.#reach(after, ['crash', 'freeze'], isWrite || control === 'commit' ? 'lost response' : undefined, kind);
     return result;
+  }
+
+  /** Offers a point with the given faults. `failure` is one more, if the option `sqlFaults` is set. */
+  async #reach(
+    point: FaultPoint,
+    faults: PointFault[],
+    failure: PointFault | undefined,
+    kind: StatementKind,
+  ): Promise<void> {
+    const { faultPoints, settings, test } = this.owner.world;
+    if (failure !== undefined && Reflect.get(settings.options, 'sqlFaults') === true) faults.push(failure);
+    else if (failure !== undefined && faultPoints.inject && this.owner !== test)
+      faultPoints.untriedSqlFaults.add(point.label);
+    if (faults.length === 0) return;
+    await faultPoints.reach({ ...point, faults: () => faults })?.catch((cause: unknown) => {
+      throw this.#fail(failure!, kind, cause);
+    });
+  }
+
+  /** Leaves the connection and its transaction as a real failure would, and returns the driver's error. */
+  #fail(failure: PointFault, { control }: StatementKind, cause: unknown): Error {
+    if (this.#session.backend.dialect === 'sqlite' && failure === 'rejection') {
+      if (control === 'commit') this.#session.rollBack(this); // any other failure undoes only its own statement
+      return Object.assign(new Error('disk I/O error', { cause }), { name: 'SqliteError', code: 'SQLITE_IOERR' });
+    }
+    const error = Object.assign(new Error('read ECONNRESET', { cause }), { code: 'ECONNRESET', syscall: 'read' });
+    this.#isLost = true;
+    this.#session.rollBack(this);
+    if (this.listenerCount('error') > 0) this.emit('error', error);
+    return error;
   }
 
   async #untilReachable(): Promise<void> {

@@ -12,6 +12,7 @@ import { qualifierIn } from '../../../../io/sql/locate.js';
 import { appTableNames } from '../../../../services/app/node/location.js';
 import { RUNNING } from '../../../../services/jobs/sql/tables.js';
 import type { SimulatedProcess } from '../process.js';
+import { UNSKIPPED_MS } from '../recovery.js';
 import type { AppWorld } from '../world.js';
 import type { Backend, Statement, StatementResult } from './backend.js';
 import { takesSessionLock } from './classify.js';
@@ -174,13 +175,18 @@ export class SharedSession {
     if (ms <= 0) return;
     this.#leaseExtensionMs += ms;
     const { store, streams, jobs, transactions } = appTableNames();
-    for (const change of [
-      `${store}_sessions SET ends_at = ends_at + ${ms}`,
-      `${streams}_sessions SET ends_at = ends_at + ${ms}`,
-      `${jobs}_jobs SET moment = moment + ${ms} WHERE stage = ${RUNNING}`,
-      `${transactions} SET due = due + ${ms} WHERE owner IS NOT NULL AND due > 0`,
-    ])
-      this.backend.execute({ text: `UPDATE ${qualifierIn(this.backend.dialect, this.schema)}${change};` });
+    // While a long lease must expire, only its last part stands still.
+    const limit = this.#world.recovery.expiresLeases ? clock.wall() + UNSKIPPED_MS : Number.MAX_SAFE_INTEGER;
+    for (const [table, column, condition] of [
+      [`${store}_sessions`, 'ends_at', 'true'],
+      [`${streams}_sessions`, 'ends_at', 'true'],
+      [`${jobs}_jobs`, 'moment', `stage = ${RUNNING}`],
+      [transactions, 'due', 'owner IS NOT NULL AND due > 0'],
+    ]) {
+      const extended = `CASE WHEN ${column} + ${ms} < ${limit} THEN ${column} + ${ms} ELSE ${limit} END`;
+      const change = `SET ${column} = ${extended} WHERE ${column} < ${limit} AND ${condition}`;
+      this.backend.execute({ text: `UPDATE ${qualifierIn(this.backend.dialect, this.schema)}${table} ${change};` });
+    }
   }
 
   #enqueue(waiter: Waiter): void {

@@ -55,6 +55,11 @@ export interface DatabaseTestAppOptions<Result = unknown> extends Omit<TestAppOp
    * the rows and sequences that it found, so add the rows of one test after opening it.
    */
   readonly database: PgliteHandle | TestSqliteHandle;
+  /**
+   * Whether faults also make your statements and commits fail, or take effect and lose their response. A lost connection
+   * rolls back its open transaction. @defaultValue false
+   */
+  readonly sqlFaults?: boolean;
   /** Creates the program each time a process starts. @defaultValue `main`, with the option `sagas` */
   readonly program?: (host: DatabaseTestHost) => DatabaseTestProgram<Result>;
 }

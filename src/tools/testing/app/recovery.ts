@@ -1,0 +1,119 @@
+/**
+ * Computes how long a simulated app needs to recover from an injected fault, from the leases and retries that its
+ * components declare. Most of a long recovery is skipped as idle time.
+ */
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { causesOf } from '../../../base/core/reason.js';
+import type { Timeline } from '../state/timeline.js';
+import type { SimulatedProcess } from './process.js';
+
+/**
+ * The shortest freeze and the shortest recovery. The app cannot declare the timeouts in the user's own code, and this
+ * outlasts the usual ones.
+ */
+export const MIN_FAULT_MS = 25_000;
+
+/**
+ * The last part of a lease or backoff, which is never skipped. It is longer than the timers that stand still during a
+ * skip, so a live process always renews its lease in time.
+ */
+export const UNSKIPPED_MS = 90_000;
+
+/** How many retries of one source count as an indirect effect of faults. Work may fail forever. */
+const MAX_INDIRECT_RETRIES = 5;
+
+/** Adds time in which a process can poll for work that has become due, and then do it. */
+const withMargin = (ms: number): number => Math.ceil(ms + Math.min(Math.max(ms / 4, 10_000), 60_000));
+
+export class Recovery {
+  /** The time by which the app will have taken over or retried all work that faults have interrupted. */
+  endsAt = 0;
+  /** The total time by which long leases and backoffs have delayed `endsAt`. */
+  overtimeMs = 0;
+  /** The sources of all retries in this run. */
+  readonly retrySources = new Set<string>();
+  readonly #timeline: Timeline;
+  readonly #usualRetrySources: ReadonlySet<string> | undefined;
+  readonly #indirectRetries = new Map<string, number>();
+  /** The process whose call got an injected error, until it schedules a retry or has recovered. */
+  #rejected: { readonly owner: SimulatedProcess; readonly until: number } | undefined;
+  #isActive = false;
+  #hasLongLease = false;
+
+  /** @param usualRetrySources - the `retrySources` of a run without faults, if there was one */
+  constructor(timeline: Timeline, usualRetrySources: ReadonlySet<string> | undefined) {
+    this.#timeline = timeline;
+    this.#usualRetrySources = usualRetrySources;
+  }
+
+  /** Whether skipped time counts against leases, down to their last `UNSKIPPED_MS`. Otherwise they stand still. */
+  get expiresLeases(): boolean {
+    return this.#hasLongLease;
+  }
+
+  /** Starts or ends the tracking of faults. */
+  reset(isActive: boolean): void {
+    this.#isActive = isActive;
+    this.#hasLongLease = false;
+    this.#rejected = undefined;
+    this.#indirectRetries.clear();
+    this.endsAt = this.overtimeMs = 0;
+  }
+
+  /** How long a process must be frozen or dead, until others have taken over all its leases. */
+  takeoverMs(owner: SimulatedProcess): number {
+    return Math.max(MIN_FAULT_MS, ...owner.takeoverTimes.map(withMargin));
+  }
+
+  /** Records that a process crashes or freezes. */
+  expectTakeover(owner: SimulatedProcess): void {
+    if (!this.#isActive) return;
+    this.#extend(MIN_FAULT_MS);
+    for (const ms of owner.takeoverTimes) {
+      this.#hasLongLease ||= withMargin(ms) > MIN_FAULT_MS;
+      this.#expectWorkIn(ms);
+    }
+  }
+
+  /** Records that a call of a process gets an injected error. */
+  expectFailure(owner: SimulatedProcess): void {
+    this.#rejected = { owner, until: this.#timeline.clock.now() + MIN_FAULT_MS };
+    this.#extend(MIN_FAULT_MS);
+  }
+
+  /** Waits for a retry if a fault has caused it. */
+  expectRetry(owner: SimulatedProcess, source: string, delayMs: number, error: unknown): void {
+    this.retrySources.add(source);
+    if (this.endsAt === 0 || delayMs === Infinity) return;
+    const isDirect = this.#rejected?.owner === owner && this.#timeline.clock.now() < this.#rejected.until;
+    if (isDirect && withMargin(delayMs) > MIN_FAULT_MS) this.#rejected = undefined;
+    if (isDirect || this.#isIndirectRetry(source, error)) this.#expectWorkIn(delayMs);
+  }
+
+  /**
+   * Whether a retry is a later effect of a fault. Without a run to compare with, only a timeout or an outage counts,
+   * or a failure whose error is unknown.
+   */
+  #isIndirectRetry(source: string, error: unknown): boolean {
+    const isUnusual =
+      this.#usualRetrySources === undefined
+        ? error === undefined || causesOf(error).some(isTemporary)
+        : !this.#usualRetrySources.has(source);
+    if (!isUnusual) return false;
+    const count = (this.#indirectRetries.get(source) ?? 0) + 1;
+    this.#indirectRetries.set(source, count);
+    return count <= MAX_INDIRECT_RETRIES;
+  }
+
+  #expectWorkIn(ms: number): void {
+    const doneInMs = withMargin(ms);
+    this.#timeline.preventSkipsBefore(doneInMs, doneInMs - ms + UNSKIPPED_MS);
+    this.#extend(doneInMs);
+  }
+
+  #extend(ms: number): void {
+    const now = this.#timeline.clock.now();
+    this.overtimeMs += Math.max(now + ms - Math.max(this.endsAt, now + MIN_FAULT_MS), 0);
+    this.endsAt = Math.max(this.endsAt, now + ms);
+  }
+}
