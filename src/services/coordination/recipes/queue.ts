@@ -2,7 +2,7 @@ import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { asRefusal } from '../../../base/core/interruption.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { holdProcess } from '../../../base/waiting/index.js';
+import { holdProcess, observeOrigin } from '../../../base/waiting/index.js';
 import { logOptionsOf, createStoreReporter } from '../background.js';
 import { requireFencing } from '../checks.js';
 import type { Entry } from '../entry.js';
@@ -110,6 +110,7 @@ export class Queue {
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#owner = owner;
     this.report = createStoreReporter(store, options, LOCK_FAILED);
+    observeOrigin(store.clock, () => `the holder of ${prefix.slice(0, -1)}`);
   }
 
   /** Joins the end of the queue and runs `action`. Leaves the queue if `action` fails. */

@@ -75,7 +75,7 @@ export interface ExplorationRun {
   readonly replay: string;
   /** Aborts when the test runner has given up on the test. */
   readonly timedOut: AbortSignal;
-  /** The queues, consumers, sagas and relays that retry work even without a fault. */
+  /** The queues, consumers, sagas and relays that still have a retry pending at the end of the run without faults. */
   readonly usualRetrySources: ReadonlySet<string>;
   readonly opened: { readonly world: AppWorld; close(): Promise<void> }[];
 }
@@ -138,7 +138,7 @@ export async function exploreFaults(
   }
   const usual = options.maxRuns === undefined ? defaultFaults(visits) : rankFaults(visits).slice(0, options.maxRuns);
   const faults = preferNewPaths(usual, visits);
-  const retrySources = new Set(first.worlds.flatMap(({ recovery }) => [...recovery.retrySources]));
+  const retrySources = new Set(first.worlds.flatMap(({ recovery }) => [...recovery.pendingRetrySources]));
   const tried = new Set<string>();
   for (const fault of faults) {
     signal?.throwIfAborted();

@@ -229,6 +229,11 @@ export class FaultPoints {
     return this.#activityOf(simProcess) !== undefined;
   }
 
+  /** Whether the running code belongs to a handler or saga step. */
+  isInHandler(simProcess: SimulatedProcess): boolean {
+    return this.#activityOf(simProcess)?.item !== undefined;
+  }
+
   /** Whether the running code is part of a write that has fault points. */
   get isInWrite(): boolean {
     return this.#context.getStore()?.isInWrite === true;

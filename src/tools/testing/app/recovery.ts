@@ -22,6 +22,9 @@ export const UNSKIPPED_MS = 90_000;
 /** How many retries of one source count as an indirect effect of faults. Work may fail forever. */
 const MAX_INDIRECT_RETRIES = 5;
 
+/** How long after an error a handler may set its backoff timer. That leaves time for a rollback. */
+const REACTION_MS = 100;
+
 /** Adds time in which a process can poll for work that has become due, and then do it. */
 const withMargin = (ms: number): number => Math.ceil(ms + Math.min(Math.max(ms / 4, 10_000), 60_000));
 
@@ -30,17 +33,19 @@ export class Recovery {
   endsAt = 0;
   /** The total time by which long leases and backoffs have delayed `endsAt`. */
   overtimeMs = 0;
-  /** The sources of all retries in this run. */
-  readonly retrySources = new Set<string>();
+  /** The sources of the retries that were still pending when `withFaults` returned. */
+  readonly pendingRetrySources = new Set<string>();
+  /** When the last retry of each source is due. */
+  readonly #retryTimes = new Map<string, number>();
   readonly #timeline: Timeline;
   readonly #usualRetrySources: ReadonlySet<string> | undefined;
   readonly #indirectRetries = new Map<string, number>();
   /** The process whose call got an injected error, until it schedules a retry or has recovered. */
-  #rejected: { readonly owner: SimulatedProcess; readonly until: number } | undefined;
+  #rejected: { readonly owner: SimulatedProcess; readonly at: number } | undefined;
   #isActive = false;
   #hasLongLease = false;
 
-  /** @param usualRetrySources - the `retrySources` of a run without faults, if there was one */
+  /** @param usualRetrySources - the `pendingRetrySources` of a run without faults, if there was one */
   constructor(timeline: Timeline, usualRetrySources: ReadonlySet<string> | undefined) {
     this.#timeline = timeline;
     this.#usualRetrySources = usualRetrySources;
@@ -53,6 +58,8 @@ export class Recovery {
 
   /** Starts or ends the tracking of faults. */
   reset(isActive: boolean): void {
+    const now = this.#timeline.clock.now();
+    for (const [source, dueAt] of this.#retryTimes) if (!isActive && dueAt > now) this.pendingRetrySources.add(source);
     this.#isActive = isActive;
     this.#hasLongLease = false;
     this.#rejected = undefined;
@@ -70,24 +77,31 @@ export class Recovery {
     if (!this.#isActive) return;
     this.#extend(MIN_FAULT_MS);
     for (const ms of owner.takeoverTimes) {
-      this.#hasLongLease ||= withMargin(ms) > MIN_FAULT_MS;
+      this.#hasLongLease ||= ms > UNSKIPPED_MS;
       this.#expectWorkIn(ms);
     }
   }
 
   /** Records that a call of a process gets an injected error. */
   expectFailure(owner: SimulatedProcess): void {
-    this.#rejected = { owner, until: this.#timeline.clock.now() + MIN_FAULT_MS };
+    this.#rejected = { owner, at: this.#timeline.clock.now() };
     this.#extend(MIN_FAULT_MS);
   }
 
   /** Waits for a retry if a fault has caused it. */
   expectRetry(owner: SimulatedProcess, source: string, delayMs: number, error: unknown): void {
-    this.retrySources.add(source);
+    const now = this.#timeline.clock.now();
+    this.#retryTimes.set(source, Math.max(this.#retryTimes.get(source) ?? 0, now + delayMs));
     if (this.endsAt === 0 || delayMs === Infinity) return;
-    const isDirect = this.#rejected?.owner === owner && this.#timeline.clock.now() < this.#rejected.until;
+    const isDirect = this.#rejected?.owner === owner && now < this.#rejected.at + MIN_FAULT_MS;
     if (isDirect && withMargin(delayMs) > MIN_FAULT_MS) this.#rejected = undefined;
     if (isDirect || this.#isIndirectRetry(source, error)) this.#expectWorkIn(delayMs);
+  }
+
+  /** Waits for a timer that a handler sets right after an injected error: the backoff of the user's own retry. */
+  expectTimer(owner: SimulatedProcess, ms: number): void {
+    if (this.#rejected?.owner === owner && this.#timeline.clock.now() < this.#rejected.at + REACTION_MS)
+      this.#expectWorkIn(ms);
   }
 
   /**

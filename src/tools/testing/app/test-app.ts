@@ -49,7 +49,8 @@ export interface AppFaultOptions extends Pick<FaultOptions, 'definitionFor'> {
   /** How unreliable the network and the disks are. @defaultValue `{ maxDelayMs: 10, maxWriteMs: 10 }` */
   readonly disturbances?: Disturbances;
   /**
-   * How long the workload may take in virtual milliseconds, apart from its calls of `advance`. @defaultValue 30 minutes
+   * How long the workload may take in virtual milliseconds, apart from its calls of `advance`, and from waiting for
+   * a long lease or backoff after a fault. @defaultValue 30 minutes
    */
   readonly timeoutMs?: number;
 }
@@ -89,7 +90,7 @@ export interface TestApp<State extends AnyState = AnyState, Result = unknown>
   /**
    * Runs a workload while seeded faults crash, stop, freeze and partition members. Crashes and freezes also strike
    * inside handlers, steps and locks, and continue after the workload until the app is idle, for at most two minutes.
-   * Then it repairs the cluster. Within {@link exploreFaults}, it causes only the one fault of that run.
+   * It waits for the takeovers and retries that they cause, and repairs the cluster. Within {@link exploreFaults}, it causes only the one fault of that run.
    *
    * @throws the first failure of the workload or of a process, with the seed and the last events in its message
    */

@@ -16,6 +16,9 @@ import type { SharedSession } from './session.js';
 /** An isolated process retries its connection to the database every `RETRY_MS`, for up to `CONNECT_TIMEOUT_MS`. */
 const [RETRY_MS, CONNECT_TIMEOUT_MS] = [250, 60_000];
 
+/** An async function that returns a promise is linked to it a microtask later. ORMs nest several such functions. */
+const LINK_TICKS = 4;
+
 type UserStatement = Statement & { readonly origin?: Origin };
 
 type QueryArguments = [statement: string | Statement, values?: unknown, callback?: unknown];
@@ -44,8 +47,7 @@ function runQuery(
 
 /**
  * Runs a statement, and records the stacks that may have the user's line. An ORM sends its statement from a promise
- * callback, so only the chain of awaiting functions has that line. V8 follows the chain only from a callback whose
- * promise has no other listener, hence the additional promise.
+ * callback, so only the chain of awaiting functions has that line.
  */
 function runWithOrigin(
   statement: UserStatement,
@@ -55,10 +57,14 @@ function runWithOrigin(
   const origin = isTraced ? processes.getStore()?.world.faultPoints.captureOrigin() : undefined;
   if (origin === undefined) return run(statement);
   const result = run({ ...statement, origin });
-  return Promise.resolve().then(() => {
-    origin.push(captureStack());
-    return result;
-  });
+  return captureCallers(origin, result);
+}
+
+/** V8 finds the awaiting functions only from a promise with one listener, and only once all promises are linked. */
+async function captureCallers<Result>(origin: Origin, result: Promise<Result>): Promise<Result> {
+  for (let tick = 0; tick < LINK_TICKS; tick++) await Promise.resolve();
+  origin.push(captureStack());
+  return result;
 }
 
 /**

@@ -3,13 +3,14 @@ import { openTestApp } from 'quorate/app/testing';
 import { afterAll, expect, it } from 'vitest';
 import { faultCases, partCases, timeCases } from './database-cases.js';
 import { sessionCases } from './session-cases.js';
+import { sqlFaultCases } from './sql-fault-cases.js';
 
 const database = new PGlite();
 await database.exec(`CREATE TABLE orders (id integer GENERATED ALWAYS AS IDENTITY, item text UNIQUE, at timestamptz DEFAULT now());
   INSERT INTO orders (item) VALUES ('it''s seeded')`);
 afterAll(() => database.close());
 
-for (const cases of [faultCases, timeCases, partCases, sessionCases]) cases(database);
+for (const cases of [faultCases, timeCases, partCases, sessionCases, sqlFaultCases]) cases(database);
 
 async function select(text: string, values: unknown[] = []) {
   await using world = await openTestApp({ database });

@@ -3,12 +3,13 @@ import { exploreFaults, fake, openTestApp } from 'quorate/app/testing';
 import { expect, it } from 'vitest';
 import { faultCases, partCases, timeCases } from './database-cases.js';
 import { sessionCases } from './session-cases.js';
+import { sqlFaultCases } from './sql-fault-cases.js';
 
 const database = new Sqlite(':memory:');
 database.exec(`CREATE TABLE orders (id integer PRIMARY KEY AUTOINCREMENT, item text UNIQUE, at text DEFAULT CURRENT_TIMESTAMP);
   INSERT INTO orders (item) VALUES ('it''s seeded')`);
 
-for (const cases of [faultCases, timeCases, partCases, sessionCases]) cases(database);
+for (const cases of [faultCases, timeCases, partCases, sessionCases, sqlFaultCases]) cases(database);
 
 const count = () => database.prepare('SELECT id FROM orders').all().length;
 

@@ -1,0 +1,69 @@
+import Sqlite from 'libsql';
+import { exploreFaults, fake, openTestApp } from 'quorate/app/testing';
+import { Mutex } from 'quorate/coordination';
+import { saga } from 'quorate/transaction';
+import { expect, it } from 'vitest';
+
+const database = new Sqlite(':memory:');
+database.exec('CREATE TABLE carts (items integer, paid integer); INSERT INTO carts VALUES (0, 0)');
+
+async function shop(lastStatement: string) {
+  await using world = await openTestApp({ database, members: 2 });
+  const request = (id: string, text: string) =>
+    world.runOn(id, (app) => app.database.transaction((query) => query(text)));
+  const texts = [...Array.from({ length: 15 }, (_, index) => `UPDATE carts SET items = ${index}`), lastStatement];
+  await world.withFaults(async () => {
+    for (const text of texts) await request('a', text).catch(() => request('b', text));
+  });
+  expect(database.prepare('SELECT paid FROM carts').all()).toEqual([{ paid: 1 }]);
+}
+
+it('`exploreFaults` tries a 16th request of another kind before the repeats of the first', async () => {
+  await expect(exploreFaults(() => shop('UPDATE carts SET paid = paid + 1'), { maxRuns: 12 })).rejects.toThrow(
+    'crash at a request: after COMMIT #16',
+  );
+});
+
+it('`untried` counts the faults at later visits, and is not enumerable', async () => {
+  const result = await exploreFaults(() => shop('UPDATE carts SET paid = 1'), { maxRuns: 10 });
+  expect(result).toEqual({ points: 6, covered: 6, runs: 10 });
+  expect(result.untried).toEqual({ firstVisits: 0, laterVisits: 150, sqlFaults: 3 });
+});
+
+it.each([
+  ['the handler of the queue q: start', 'in the handler of the queue q, from startWorker'],
+  ['the handler of the queue q: before mail', 'at sendMail'],
+  ['the handler of the queue q: wait 1, store.put committed', 'at sendMail'],
+  ['the handler of the queue q: end', 'after sendMail'],
+  ['the holder of locks/m: start', 'in the holder of locks/m, from sendMail'],
+  ['the step pay of s: start', 'in the step pay of s, from checkOut'],
+])('a crash at "%s" names a line of the test', async (point, where) => {
+  async function scenario() {
+    const mail = fake('mail', async () => {});
+    const order = saga('s', function checkOut(step) {
+      return step('pay', () => {});
+    });
+    await using world = await openTestApp({ database, members: 1, sagas: [order] }, (app) => {
+      async function sendMail() {
+        await new Mutex(app.store, 'm').run(() => app.sagas.run(order, 'id'));
+        await mail();
+        await app.store.put('sent', 'yes');
+      }
+      (function startWorker() {
+        app.jobs.queue('q').work(() => sendMail());
+      })();
+    });
+    await world.withFaults(() => world.client().jobs.queue('q').add(1));
+    throw new Error('failed');
+  }
+  await expect(exploreFaults(scenario, { replay: `crash at ${point} #1` })).rejects.toThrow(
+    new RegExp(`\nWhere: ${where.replace(/\w+$/, '(\\w+\\.)?$&')} .*coverage.test.ts:\\d+`),
+  );
+});
+
+it.each([{ sqlFaults: true }, { database, sqlFaults: 1 }])(
+  '`openTestApp` refuses a wrong `sqlFaults` (%#)',
+  async (options) => {
+    await expect(openTestApp(options as never)).rejects.toThrow(/^sqlFaults is /);
+  },
+);
