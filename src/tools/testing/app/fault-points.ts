@@ -191,8 +191,10 @@ export class FaultPoints {
     });
   }
 
-  /** Adds a fault point just before a timer's callback. */
-  timer(simProcess: SimulatedProcess, callback: () => void): () => void {
+  /** Adds a fault point just before a timer's callback. `ms` is the delay of a timer that fires once. */
+  timer(simProcess: SimulatedProcess, callback: () => void, ms?: number): () => void {
+    if (ms !== undefined && this.#activityOf(simProcess)?.item !== undefined)
+      simProcess.world.recovery.expectTimer(simProcess, ms);
     const pointAt = this.#beginWait(simProcess, 'timer');
     return () => {
       if (this.inject?.(pointAt('timer', 'before its timer fired')) === true) simProcess.call(callback);
@@ -227,11 +229,6 @@ export class FaultPoints {
   /** Whether the running code belongs to a handler, step, request or function under a lock. */
   isInActivity(simProcess: SimulatedProcess): boolean {
     return this.#activityOf(simProcess) !== undefined;
-  }
-
-  /** Whether the running code belongs to a handler or saga step. */
-  isInHandler(simProcess: SimulatedProcess): boolean {
-    return this.#activityOf(simProcess)?.item !== undefined;
   }
 
   /** Whether the running code is part of a write that has fault points. */

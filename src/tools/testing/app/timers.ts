@@ -43,9 +43,7 @@ export class VirtualTimer {
     this.#ms = ms;
     // Bind the callback to the current async context, so that the user's `AsyncLocalStorage` values reach it as with a
     // real timer.
-    this.#fire = simProcess.world.faultPoints.timer(simProcess, AsyncResource.bind(fire));
-    if (!repeats && simProcess.world.faultPoints.isInHandler(simProcess))
-      simProcess.world.recovery.expectTimer(simProcess, ms);
+    this.#fire = simProcess.world.faultPoints.timer(simProcess, AsyncResource.bind(fire), repeats ? undefined : ms);
     this.refresh();
   }
 
