@@ -67,7 +67,7 @@ describe.runIf(isInstalled('chromium'))('the search on the status page', () => {
     fix();
     for (const label of ['Retry now orders', 'Run now invoices', 'Retry mails', 'Replay orders', `Retry ${ORDER}`])
       expect(await confirm(page, `[aria-label^="${label}"]`), label).toBe('Done.');
-    await page.waitForSelector('text=3 found, 0 with a problem');
+    await page.waitForSelector('text=5 found, 0 with a problem');
     await page.waitForSelector('body[data-level="well"]');
   }
 

@@ -9,7 +9,7 @@ import { describeRecordMatch } from './streams.js';
 import { describeSagaMatch } from './transactions.js';
 import { capitalize, round } from './words.js';
 
-/** @typedef {import('./details.js').Finding & { route: import('./details.js').Route }} RoutedFinding */
+/** @typedef {import('./details.js').Finding & { route: import('./details.js').Route | null }} RoutedFinding */
 
 /** @type {Record<string, (match: any, button: import('./counts.js').ButtonFactory) => import('./details.js').Finding>} */
 const describers = { jobs: describeJobMatch, streams: describeRecordMatch, transactions: describeSagaMatch };
@@ -17,8 +17,11 @@ const describers = { jobs: describeJobMatch, streams: describeRecordMatch, trans
 /** How many of the places that were not searched are named. */
 const MAX_NAMED_GAPS = 8;
 
-/** A single match opens at once, but not if it is only the last one that a repair has left. */
+/** A single match opens at once, but not after a repair. */
 let isFirstSearch = true;
+
+/** The rows so far. They keep their place after a repair, so that no other row moves under the pointer. @type {Map<string, RoutedFinding>} */
+const rows = new Map();
 
 /** The names of the parts that can be searched. @param {Record<string, any>} parts */
 function searchableParts(parts) {
@@ -58,18 +61,22 @@ export async function search(parts, id) {
   const gaps = results.flatMap((result) => result.gaps);
   const errors = results.flatMap(({ error }) => (error ? element('p', { class: 'error' }, error) : []));
   if (isFirstSearch && findings[0] && findings.length === 1 && gaps.length + errors.length === 0)
-    location.replace(urlOf(findings[0].route));
+    location.replace(urlOf(findings[0].route ?? {}));
   isFirstSearch = false;
+  const goneState = gaps.length + errors.length === 0 ? 'resolved' : 'not found again';
+  const gone = { state: goneState, isProblem: false, facts: [], error: '', buttons: [] };
+  for (const [key, row] of rows) rows.set(key, { ...row, ...gone, route: null });
+  for (const finding of findings) rows.set(`${urlOf(finding.route ?? {})} ${finding.id}`, finding);
   const problems = findings.filter(({ isProblem }) => isProblem).length;
   const summary =
-    findings.length === 0
+    rows.size === 0
       ? 'No job, saga, stuck record or dead letter was found with this id or key.'
-      : `${round(findings.length)} found, ${round(problems)} with a problem.`;
+      : `${round(rows.size)} found, ${round(problems)} with a problem.`;
   return [
     renderTitle('Results for', id, element('span', { class: 'none' }, summary)),
     ...errors,
     renderGaps(gaps),
-    element('ul', {}, findings.map(renderFinding)),
+    element('ul', {}, Array.from(rows.values(), renderFinding)),
   ];
 }
 
@@ -113,7 +120,13 @@ function renderFinding({ noun, id, route, state, isProblem, facts, error, stack,
     element(
       'div',
       {},
-      element('p', {}, element('b', {}, capitalize(state)), ` ${noun} `, link(route, renderId(id))),
+      element(
+        'p',
+        {},
+        element('b', {}, capitalize(state)),
+        ` ${noun} `,
+        route ? link(route, renderId(id)) : renderId(id),
+      ),
       element('small', {}, capitalize(facts.filter(Boolean).join(', '))),
       error !== '' &&
         element(
