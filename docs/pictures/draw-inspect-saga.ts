@@ -27,5 +27,8 @@ const page = await browser.newPage({ viewport: { width: 1180, height: 760 } });
 await page.goto(`${inspection.url}#token=${token}`);
 await page.click('.stalled a');
 await page.waitForSelector('.timeline');
-await page.screenshot({ path: 'docs/pictures/inspect-saga.png', fullPage: true });
+// The stack trace is left out, since it has the paths of this machine.
+const { y: height } = (await page.locator('h3:text-is("Stack trace")').boundingBox())!;
+const clip = { x: 0, y: 0, width: 1180, height };
+await page.screenshot({ path: 'docs/pictures/inspect-saga.png', fullPage: true, clip });
 await browser.close();
