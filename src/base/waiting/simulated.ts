@@ -80,8 +80,8 @@ export function observeOrigin(clock: SimulatedClock, describe: () => string): vo
 }
 
 /**
- * Calls `listener` when a simulation skips time in order to let a long lease expire. The listener must replace each
- * expiry time that it keeps by the result of `advance`.
+ * Calls `listener` when a simulation skips time in order to let a long lease expire. `now` does not count that time,
+ * so a holder must renew its leases, and a server must replace each expiry time by the result of `advance`.
  */
 export function onLeaseSkip(clock: SimulatedClock, listener: (advance: (expiresAt: number) => number) => void): void {
   clock.onLeaseSkip?.(listener);

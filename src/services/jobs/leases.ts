@@ -4,7 +4,14 @@
  */
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
-import { Batch, Deadlines, exponentialMs, sleepInBackground, retryForever } from '../../base/waiting/index.js';
+import {
+  Batch,
+  Deadlines,
+  exponentialMs,
+  sleepInBackground,
+  retryForever,
+  onLeaseSkip,
+} from '../../base/waiting/index.js';
 import { markAsMaintenance } from '../../io/client/engine-calls.js';
 import type { Claim, Claimed, Exchanged, Settlement } from './engine.js';
 import { ATTEMPT_MS, BACK_OFF } from '../engine-client/link.js';
@@ -91,6 +98,7 @@ export class Leases {
       isOpen: (run, deadline) => this.#isTracked(run) && run.validUntil === deadline,
       expire: (run) => void this.#expire(run),
     });
+    onLeaseSkip(clock, () => this.#runs.forEach((run) => void this.write(run)));
     void this.#renewLoop();
   }
 

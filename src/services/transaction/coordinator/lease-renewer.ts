@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { waitAtMost } from '../../../base/waiting/index.js';
+import { waitAtMost, onLeaseSkip } from '../../../base/waiting/index.js';
 import { readWokenIds } from '../store/fallbacks.js';
 import type { TransactionHistory } from '../store/store.js';
 import type { CoordinatorSettings } from './options.js';
@@ -22,6 +22,7 @@ export class SagaLeaseRenewer {
     this.#settings = settings;
     this.#owner = owner;
     this.#runs = runs;
+    onLeaseSkip(settings.clock, () => (this.#renewedAt = -Infinity));
   }
 
   /**

@@ -107,11 +107,6 @@ export class FaultPoints {
     return [...this.#running].some(({ item }) => item !== undefined);
   }
 
-  /** Like `isBusy`, but a frozen process does not count. */
-  get isRunningHandler(): boolean {
-    return [...this.#running].some(({ item, owner }) => item !== undefined && owner.isAlive && !owner.isFrozen);
-  }
-
   /** Captures the current stack, if a fault can be injected. */
   captureOrigin(): Origin | undefined {
     return this.inject && [captureStack()];

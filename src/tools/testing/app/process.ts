@@ -77,7 +77,10 @@ export class SimulatedProcess {
       observeOrigin: (code) => world.faultPoints.recordOrigin(code),
       onLeaseSkip: (listener) => void this.#skipListeners.push(listener),
       expectWork(dueInMs, pollMs) {
-        appClock.expectWork!(dueInMs, pollMs);
+        // A worker always expects the lease of a running job to expire soon. If that job waits for a long lock, nothing
+        // would be skipped. Other work that is due so soon follows recent work, which prevents skips anyway.
+        const mayBeRunningJob = dueInMs <= UNSKIPPED_MS && world.recovery.expiresLeases && world.faultPoints.isBusy;
+        if (!mayBeRunningJob) appClock.expectWork!(dueInMs, pollMs);
         if (dueInMs <= SOON_MS) world.expectWork(dueInMs + 1000);
       },
     };

@@ -51,8 +51,6 @@ export class AppWorld extends World {
   constructor(settings: Settings, { replay, usualRetrySources }: Partial<ExplorationRun> = {}) {
     super(settings, true);
     this.recovery = new Recovery(this.timeline, usualRetrySources);
-    // A handler renews its lease by a clock that stands still during a skip.
-    this.timeline.maySkip = () => !(this.recovery.expiresLeases && this.faultPoints.isRunningHandler);
     this.timeline.onSkip = (ms) => this.liveProcesses.forEach((simProcess) => simProcess.onSkip(ms));
     this.history = new History(settings.seed, this.timeline.clock, this.faultPoints, replay);
     this.test = new SimulatedProcess('the test', this, this.random('test'));

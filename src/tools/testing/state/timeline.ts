@@ -45,8 +45,6 @@ export const APP_MAX_SKIP_FRACTION = 1;
 export class Timeline {
   /** While true, `protocolClock` stands still and its timers do not fire, but the test's clock keeps advancing. */
   isProtocolPaused = false;
-  /** Whether idle time may be skipped now. */
-  maySkip = (): boolean => true;
   /** Called after each skip of idle time, with its length. */
   onSkip: ((ms: number) => void) | undefined;
   #now = 0;
@@ -179,7 +177,7 @@ export class Timeline {
     const longestMs = Math.max(MAINTENANCE_MS, (this.#now - this.#activeAt) * this.#maxSkipFraction);
     const end = Math.min(this.#now + longestMs, nextAt(this.#exactTimers) - gapMs, limit - gapMs);
     const ms = Math.floor(end - this.#now); // an integer, to add no rounding errors to the protocol's time
-    if (ms < gapMs || !this.maySkip()) return;
+    if (ms < gapMs) return;
     this.#skippedMs += ms;
     this.#lastSkipEnd = this.#now += ms;
     this.onSkip?.(ms);

@@ -111,6 +111,24 @@ it.each([
   await exploreFaults(scenario, { replay: 'freeze at the holder of locks/m: before write #1' });
 });
 
+it('a running job and a running saga keep their long leases while that of a crashed process expires', async () => {
+  async function scenario() {
+    let starts = 0;
+    const run = async () => (starts++, void (await sleep(0.9 * HOUR)));
+    const crashes = fake('crashes', async () => {});
+    const start = (app: App) => [app.jobs.queue('q').work(run, { ttlMs: HOUR / 4 }), app.sagas.work([sagaOf(run)])];
+    await using world = await open(start, { database, members: 3, coordinator: { leaseMs: HOUR / 4 } });
+    await Promise.all([world.stop('c'), world.advance(1000)]);
+    await Promise.all([parts['job']!.add(world.client()), parts['saga']!.add(world.client())]);
+    await world.advance(2000);
+    await world.restart('c');
+    const locked = () => world.runOn('c', (app) => new Mutex(app.store, 'm', { ttlMs: HOUR }).run(crashes));
+    await world.withFaults(() => locked().catch(() => {}));
+    expect(starts).toBe(2);
+  }
+  await exploreFaults(scenario, { replay: 'crash at the holder of locks/m: before crashes #1' });
+});
+
 it('`withFaults` waits neither for an unused lease, nor for a retry that is also pending without a fault', async () => {
   await exploreFaults(
     async () => {
