@@ -111,8 +111,8 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a broadcast waits for ever for a value that no member has',
     suite: 'test/replication/broadcast/machine.test.ts',
     file: 'replication/broadcast/machine.ts',
-    find: 'if (now - gap.since >= this.#options.giveUpAfterMs) {',
-    replace: 'if (now - gap.since === Infinity) {',
+    find: 'if (now - gap.since >= giveUpAfterMs)',
+    replace: 'if (now - gap.since === Infinity)',
   },
   {
     name: 'a broadcast waits for a member that was removed',

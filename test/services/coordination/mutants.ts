@@ -577,7 +577,7 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'a waiter with its own abort signal keeps waiting after its session is lost',
     suite: 'test/services/coordination/recipes/queue.test.ts',
-    file: 'services/coordination/recipes/queue.ts',
+    file: 'services/coordination/recipes/shared-session.ts',
     find: 'withAnySignal([callerSignal, session.signal],',
     replace: 'withAnySignal([callerSignal ?? session.signal],',
   },
