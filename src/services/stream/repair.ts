@@ -39,7 +39,7 @@ export async function skipStuckRecord(
 
 /**
  * Ends the backoff of a stuck record. `isDone` is `false` if no consumer has finished another attempt yet. `error` is
- * set if that attempt has failed, and the group is still stuck.
+ * set if that attempt has failed. The group is then still stuck, unless it was the last attempt (`isDead`).
  *
  * @throws QuorateError with code `not-found` if the group is not stuck there
  */
@@ -47,9 +47,10 @@ export async function retryStuckRecord(
   stream: Stream,
   group: string,
   at: StuckPosition,
-): Promise<{ readonly isDone: boolean; readonly error?: string }> {
+): Promise<{ readonly isDone: boolean; readonly error?: string; readonly isDead?: true }> {
   const { log } = stream.parts.appender;
   const { partition, offset, attempts } = await requireStuck(stream, group, at);
+  const letters = await findDeadRange(stream.parts.deadLetterAppender(group).log, group, at.signal);
   await send(log, group, { type: 'skip', partition, offset, since: -1, retryAtAttempts: attempts }, at.signal);
   let error: string | undefined;
   const isDone = await waitBriefly(log, at.signal, async () => {
@@ -57,7 +58,14 @@ export async function retryStuckRecord(
     error = record?.error;
     return record?.attempts !== attempts;
   });
-  return isDone && error !== undefined ? { isDone, error } : { isDone };
+  if (!isDone) return { isDone };
+  if (error !== undefined) return { isDone, error };
+  await scanDeadLetters(stream, group, { after: String(letters?.until ?? 0), signal: at.signal }, (stored) => {
+    const letter = decodeDeadLetter(stored);
+    if (letter.partition === partition && letter.record.offset === offset) error = letter.error;
+    return error !== undefined;
+  });
+  return error === undefined ? { isDone } : { isDone, error, isDead: true };
 }
 
 async function findStuck(stream: Stream, group: string, at: StuckPosition): Promise<StuckRecord | undefined> {

@@ -84,3 +84,13 @@ it('`stream retry` ends the backoff of a stuck record in another process, once f
   expect((await world.end(call('retry s g 0 1'))).out).toBe('g of s has passed the record\n');
   expect(seen).toEqual([0, 1, 2]);
 });
+
+it('`stream retry` says so if the last attempt makes the record a dead letter', async () => {
+  const { world, consume } = await numberStream(1, 1);
+  const connect = vi.spyOn(STREAM_ENGINES, 'members').mockImplementation(async () => world.open());
+  onTestFinished(() => connect.mockRestore());
+  const handler = vi.fn(failWhen(() => true));
+  consume(handler, { maxAttempts: 5, backoffMs: 600_000, maxBackoffMs: 600_000 });
+  while (handler.mock.calls.length < 4) await world.run(5000);
+  expect((await world.end(call('retry s g 0 0'))).out).toContain('has moved it to the dead letters: a bug');
+});

@@ -179,9 +179,9 @@ async function runGroupAction(
   }
 }
 
-function describeRetry({ isDone, error }: Awaited<ReturnType<typeof retryStuckRecord>>): string {
+function describeRetry({ isDone, error, isDead }: Awaited<ReturnType<typeof retryStuckRecord>>): string {
   if (!isDone) return `was asked to retry the record; ${PENDING_NOTE}`;
-  return error === undefined
-    ? 'has passed the record'
-    : `has retried the record, and is still stuck: ${escapeControls(error)}`;
+  if (error === undefined) return 'has passed the record';
+  const outcome = isDead ? 'has moved it to the dead letters' : 'is still stuck';
+  return `has retried the record, and ${outcome}: ${escapeControls(error)}`;
 }

@@ -212,6 +212,7 @@ function setUpOverrides(form, args, submit) {
 function describeRepair(command, result) {
   if (command === 'run-now-all' && result) return `Done. Retries that are due now: ${result.advanced}.`;
   if (!['skip', 'retry', 'replay-dead'].includes(command)) return null;
+  if (result?.isDead) return `The record has failed its last attempt, and is now a dead letter: ${result.error}`;
   if (result?.isDone && result.error !== undefined) return `The record has failed again: ${result.error}`;
   if (result?.isDone === false) return 'Requested. No consumer has finished it yet.';
   return result?.dead > 0 ? `Tried ${result.replayed} again. Dead letters that remain: ${result.dead}.` : null;

@@ -3,7 +3,7 @@
  * is bounded. The result says what the scans left out.
  */
 import { countInBatches } from '../../../services/engine-client/operate.js';
-import { MAX_BATCH, type JobState, type StoredJob } from '../../../services/jobs/engine.js';
+import { MAX_BATCH, type JobPage, type JobState, type StoredJob } from '../../../services/jobs/engine.js';
 import { ifSupported } from '../../../services/jobs/health.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import { browseJobs } from '../../../services/jobs/operate.js';
@@ -14,6 +14,9 @@ const MAX_PER_STATE = { dead: 5000, running: 5000, delayed: 5000, waiting: 5000,
 
 /** No scan continues once a search has read this many jobs. */
 const MAX_SCANNED = 20_000;
+
+/** The unstarted jobs of a key; `undefined` if the engine has no index, and `unread` if there was no time. */
+type KeyIndex = (JobPage<StoredJob> & { readonly started: number }) | undefined | 'unread';
 
 /** One search for a key. */
 export class KeySearch {
@@ -30,11 +33,19 @@ export class KeySearch {
     this.#request = request;
   }
 
-  /** Searches the states that may need a repair first. */
+  /**
+   * Searches the states that may need a repair first. The index is read before all scans, so that its count reveals a
+   * job that moves into a state which was already scanned.
+   */
   async run(queues: readonly string[]): Promise<void> {
     const { signal } = this.#request;
+    const indexed = await countInBatches(
+      queues,
+      signal,
+      async (queue) => [queue, await this.#readIndex(queue)] as const,
+    );
     await countInBatches(queues, signal, (queue) => this.#scan(queue, 'dead'));
-    await countInBatches(queues, signal, (queue) => this.#searchUnfinished(queue));
+    await countInBatches(indexed, signal, ([queue, unstarted]) => this.#searchUnfinished(queue, unstarted));
     await countInBatches(queues, signal, (queue) => this.#scan(queue, 'done'));
   }
 
@@ -42,23 +53,28 @@ export class KeySearch {
     return this.#scanned >= MAX_SCANNED || this.found.length >= MAX_MATCHES || this.#request.isLate();
   }
 
-  async #searchUnfinished(queue: string): Promise<void> {
+  async #readIndex(queue: string): Promise<KeyIndex> {
     const { signal, isLate } = this.#request;
-    if (isLate() || this.found.length >= MAX_MATCHES)
-      return void this.unsearched.push(`the unfinished jobs of ${queue}`);
     const range = { key: this.#key, after: null, limit: PAGE_SIZE };
-    const unstarted = await ifSupported(this.#jobs.engine.listKey?.(queue, range, { signal }));
+    return isLate() ? 'unread' : ifSupported(this.#jobs.engine.listKey?.(queue, range, { signal }));
+  }
+
+  async #searchUnfinished(queue: string, unstarted: KeyIndex): Promise<void> {
+    if (unstarted === 'unread' || this.found.length >= MAX_MATCHES)
+      return void this.unsearched.push(`the unfinished jobs of ${queue}`);
     const ids = new Set(unstarted?.jobs.map(({ id }) => id));
     // A started job runs, waits for a retry, or is due for one. The index counts them, so the scans can stop early.
     const total = ids.size + (unstarted?.started ?? Infinity);
-    const states = unstarted ? (['running', 'delayed', 'waiting'] as const) : (['running', 'waiting'] as const);
+    const waiting = unstarted ? (['delayed', 'waiting'] as const) : (['waiting'] as const);
     const isStarted = (job: StoredJob): boolean => !ids.has(job.id) && (!unstarted?.next || job.token > 0);
     const gaps: string[] = [];
-    for (const state of states) {
+    // A retry may start while the waiting jobs are scanned.
+    for (const state of ['running', ...waiting, 'running'] as const) {
       const accept = (job: StoredJob): boolean => isStarted(job) && Boolean(ids.add(job.id));
       await this.#scan(queue, state, { accept, isDone: () => ids.size >= total, gaps });
     }
-    if (ids.size < total) this.unsearched.push(...gaps);
+    if (unstarted && gaps.length === 0) gaps.push(`the key's jobs in ${queue} that changed state meanwhile`);
+    if (ids.size < total) this.unsearched.push(...new Set(gaps));
     this.found.push(...(unstarted?.jobs ?? []));
     if (unstarted?.next)
       this.unsearched.push(`the key's waiting jobs in ${queue} after the first ${unstarted.jobs.length}`);
