@@ -147,13 +147,15 @@ export class EventFaults {
     const member = this.#members.running.find(({ id }) => id === simProcess.id);
     if (member === undefined || !simProcess.isAlive || this.#members.isClosed) return false;
     if (phase !== 'timer' && !isCallPhase(phase)) world.expectWork(QUIET_MS); // polling must not keep the app busy
+    if (phase !== 'timer' && !world.database && world.mayJobAwaitLease) world.timeline.recordWork();
     const mayInject = this.#activeFault === undefined && world.timeline.clock.now() < this.#injectsUntil;
     const fault = mayInject ? plan(point) : undefined;
     if (fault === undefined) return false;
     const freezeMs = world.recovery.takeoverMs(simProcess);
     const effect = fault === 'freeze' ? `froze for ${Math.round(freezeMs / 1000)} s` : FAULT_DESCRIPTIONS[fault];
     const event = `process ${simProcess.id} ${effect} ${description}`;
-    world.history.addFault(event, phase === 'timer' ? userFrames(point.origin) : [], () => locate(point));
+    const interrupted = world.faultPoints.latestActivityOf(simProcess);
+    world.history.addFault(event, phase === 'timer' ? userFrames(point.origin) : [], () => locate(point, interrupted));
     if (fault === 'rejection' || fault === 'lost response') {
       world.record(event);
       world.recovery.expectFailure(simProcess);

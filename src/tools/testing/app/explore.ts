@@ -75,8 +75,8 @@ export interface ExplorationRun {
   readonly replay: string;
   /** Aborts when the test runner has given up on the test. */
   readonly timedOut: AbortSignal;
-  /** The queues, consumers, sagas and relays that still have a retry pending at the end of the run without faults. */
-  readonly usualRetrySources: ReadonlySet<string>;
+  /** The retries that are still pending at the end of the run without faults, by their source and kind of error. */
+  readonly usualRetries: ReadonlySet<string>;
   readonly opened: { readonly world: AppWorld; close(): Promise<void> }[];
 }
 
@@ -138,11 +138,11 @@ export async function exploreFaults(
   }
   const usual = options.maxRuns === undefined ? defaultFaults(visits) : rankFaults(visits).slice(0, options.maxRuns);
   const faults = preferNewPaths(usual, visits);
-  const retrySources = new Set(first.worlds.flatMap(({ recovery }) => [...recovery.pendingRetrySources]));
+  const usualRetries = new Set(first.worlds.flatMap(({ recovery }) => [...recovery.pendingRetries]));
   const tried = new Set<string>();
   for (const fault of faults) {
     signal?.throwIfAborted();
-    if ((await runWith(scenario, fault, timeout.signal, retrySources)).wasInjected) tried.add(fault);
+    if ((await runWith(scenario, fault, timeout.signal, usualRetries)).wasInjected) tried.add(fault);
   }
   return coverageOf(first, tried, faults.length);
 }
@@ -203,7 +203,7 @@ async function runWith(
   scenario: () => unknown,
   name: string | undefined,
   timedOut: AbortSignal,
-  usualRetrySources: ReadonlySet<string>,
+  usualRetries: ReadonlySet<string>,
 ): Promise<RunResult> {
   const result: RunResult = { visits: [], wasInjected: false, worlds: [] };
   const [passes, paths] = [new Map<string, number>(), new Set<string>()];
@@ -222,7 +222,7 @@ async function runWith(
     name === undefined
       ? 'The scenario fails even without a fault.'
       : `Replay: exploreFaults(scenario, { replay: ${JSON.stringify(name)} })`;
-  const run: ExplorationRun = { plan, replay, timedOut, usualRetrySources, opened: [] };
+  const run: ExplorationRun = { plan, replay, timedOut, usualRetries, opened: [] };
   try {
     await exploration.run(run, scenario);
     for (const app of run.opened) await app.close();

@@ -107,6 +107,11 @@ export class FaultPoints {
     return [...this.#running].some(({ item }) => item !== undefined);
   }
 
+  /** The activity that a process has started last, among those that still run. */
+  latestActivityOf(simProcess: SimulatedProcess): FaultPoint['activity'] {
+    return contextOf([...this.#running].filter(({ owner }) => owner === simProcess).at(-1)).activity;
+  }
+
   /** Captures the current stack, if a fault can be injected. */
   captureOrigin(): Origin | undefined {
     return this.inject && [captureStack()];

@@ -186,11 +186,11 @@ export class SimulatedMember implements Member {
 
   /**
    * Returns a random latency for a disk write. Also marks the simulation as busy, since a write means that the app is
-   * not idle.
+   * not idle. While a job may only be renewing its lease, the fault points of the user's code do that instead.
    */
   #beginWrite(): number {
-    const { timeline, network } = this.#world;
-    timeline.recordWork();
+    const { timeline, network, mayJobAwaitLease } = this.#world;
+    if (!mayJobAwaitLease) timeline.recordWork();
     return Math.max(Math.ceil(this.#random() * network.disturbances.maxWriteMs), 1);
   }
 

@@ -33,8 +33,11 @@ export function userFrames(origin: Origin | undefined): string[] {
 /**
  * Describes where a point is: the line of its call, and the line that passed the handler, step or request to quorate.
  * If no stack has the line of the call, the preceding call stands in for it.
+ *
+ * @param interrupted - stands in for the activity of a point in quorate's own background work
  */
-export function locate({ origin, activity }: FaultPoint): string[] {
+export function locate(point: FaultPoint, interrupted: FaultPoint['activity']): string[] {
+  const { origin, activity = userFrames(origin).length === 0 ? interrupted : undefined } = point;
   const lineOf = (stacks: Origin | undefined): string | undefined =>
     userFrames(stacks)[0]?.replace(/^\s*at (async )?/, '');
   const [call, previous, start] = [origin, activity?.previousOrigin, activity?.origin].map(lineOf);

@@ -28,27 +28,31 @@ const REACTION_MS = 100;
 /** Adds time in which a process can poll for work that has become due, and then do it. */
 const withMargin = (ms: number): number => Math.ceil(ms + Math.min(Math.max(ms / 4, 10_000), 60_000));
 
+/** Names the retries of a source after one kind of error. Messages are left out, since they vary between runs. */
+const kindOf = (source: string, error: unknown): string =>
+  [source, ...causesOf(error).map((cause) => String(Reflect.get(cause, 'code') ?? cause.name))].join(' ');
+
 export class Recovery {
   /** The time by which the app will have taken over or retried all work that faults have interrupted. */
   endsAt = 0;
   /** The total time by which long leases and backoffs have delayed `endsAt`. */
   overtimeMs = 0;
-  /** The sources of the retries that were still pending when `withFaults` returned. */
-  readonly pendingRetrySources = new Set<string>();
-  /** When the last retry of each source is due. */
+  /** The kinds of retries that were still pending when `withFaults` returned. */
+  readonly pendingRetries = new Set<string>();
+  /** When the last retry of each kind is due. */
   readonly #retryTimes = new Map<string, number>();
   readonly #timeline: Timeline;
-  readonly #usualRetrySources: ReadonlySet<string> | undefined;
+  readonly #usualRetries: ReadonlySet<string> | undefined;
   readonly #indirectRetries = new Map<string, number>();
   /** The process whose call got an injected error, until it schedules a retry or has recovered. */
   #rejected: { readonly owner: SimulatedProcess; readonly at: number } | undefined;
   #isActive = false;
   #hasLongLease = false;
 
-  /** @param usualRetrySources - the `pendingRetrySources` of a run without faults, if there was one */
-  constructor(timeline: Timeline, usualRetrySources: ReadonlySet<string> | undefined) {
+  /** @param usualRetries - the `pendingRetries` of a run without faults, if there was one */
+  constructor(timeline: Timeline, usualRetries: ReadonlySet<string> | undefined) {
     this.#timeline = timeline;
-    this.#usualRetrySources = usualRetrySources;
+    this.#usualRetries = usualRetries;
   }
 
   /** Whether skipped time counts against leases, down to their last `UNSKIPPED_MS`. Otherwise they stand still. */
@@ -59,7 +63,7 @@ export class Recovery {
   /** Starts or ends the tracking of faults. */
   reset(isActive: boolean): void {
     const now = this.#timeline.clock.now();
-    for (const [source, dueAt] of this.#retryTimes) if (!isActive && dueAt > now) this.pendingRetrySources.add(source);
+    for (const [kind, dueAt] of this.#retryTimes) if (!isActive && dueAt > now) this.pendingRetries.add(kind);
     this.#isActive = isActive;
     this.#hasLongLease = false;
     this.#rejected = undefined;
@@ -91,7 +95,8 @@ export class Recovery {
   /** Waits for a retry if a fault has caused it. */
   expectRetry(owner: SimulatedProcess, source: string, delayMs: number, error: unknown): void {
     const now = this.#timeline.clock.now();
-    this.#retryTimes.set(source, Math.max(this.#retryTimes.get(source) ?? 0, now + delayMs));
+    const kind = kindOf(source, error);
+    this.#retryTimes.set(kind, Math.max(this.#retryTimes.get(kind) ?? 0, now + delayMs));
     if (this.endsAt === 0 || delayMs === Infinity) return;
     const isDirect = this.#rejected?.owner === owner && now < this.#rejected.at + MIN_FAULT_MS;
     if (isDirect && withMargin(delayMs) > MIN_FAULT_MS) this.#rejected = undefined;
@@ -110,9 +115,9 @@ export class Recovery {
    */
   #isIndirectRetry(source: string, error: unknown): boolean {
     const isUnusual =
-      this.#usualRetrySources === undefined
+      this.#usualRetries === undefined
         ? error === undefined || causesOf(error).some(isTemporary)
-        : !this.#usualRetrySources.has(source);
+        : !this.#usualRetries.has(kindOf(source, error));
     if (!isUnusual) return false;
     const count = (this.#indirectRetries.get(source) ?? 0) + 1;
     this.#indirectRetries.set(source, count);

@@ -48,9 +48,9 @@ export class AppWorld extends World {
   #released = deferred();
   #hasWarned = false;
 
-  constructor(settings: Settings, { replay, usualRetrySources }: Partial<ExplorationRun> = {}) {
+  constructor(settings: Settings, { replay, usualRetries }: Partial<ExplorationRun> = {}) {
     super(settings, true);
-    this.recovery = new Recovery(this.timeline, usualRetrySources);
+    this.recovery = new Recovery(this.timeline, usualRetries);
     this.timeline.onSkip = (ms) => this.liveProcesses.forEach((simProcess) => simProcess.onSkip(ms));
     this.history = new History(settings.seed, this.timeline.clock, this.faultPoints, replay);
     this.test = new SimulatedProcess('the test', this, this.random('test'));
@@ -63,6 +63,12 @@ export class AppWorld extends World {
 
   expectWork(inMs: number): void {
     this.workExpectedAt = Math.max(this.workExpectedAt, this.timeline.clock.now() + inMs);
+  }
+
+  /** Whether a running job may be waiting for a long lease to expire. Its renewals must not prevent skips then. */
+  get mayJobAwaitLease(): boolean {
+    const { recovery, timeline, faultPoints } = this;
+    return recovery.expiresLeases && timeline.clock.now() < recovery.endsAt && faultPoints.isBusy;
   }
 
   /** Runs a call that the test makes on the test app, and adds the seed to any error. */

@@ -1,8 +1,9 @@
 import Sqlite from 'libsql';
 import { exploreFaults, fake, openTestApp } from 'quorate/app/testing';
-import { Mutex } from 'quorate/coordination';
+import { Mutex, Tasks } from 'quorate/coordination';
 import { saga } from 'quorate/transaction';
 import { expect, it } from 'vitest';
+import { sleep } from './shop.js';
 
 const database = new Sqlite(':memory:');
 database.exec('CREATE TABLE carts (items integer, paid integer); INSERT INTO carts VALUES (0, 0)');
@@ -58,6 +59,19 @@ it.each([
   }
   await expect(exploreFaults(scenario, { replay: `crash at ${point} #1` })).rejects.toThrow(
     new RegExp(`\nWhere: ${where.replace(/\w+$/, '(\\w+\\.)?$&')} .*coverage.test.ts:\\d+`),
+  );
+});
+
+it("a crash at a write of quorate's own names the handler that it interrupts", async () => {
+  async function scenario() {
+    await using world = await openTestApp({ database, members: 1 }, (app) => {
+      void new Tasks(app.store, 't').work(() => sleep(1000));
+    });
+    await world.withFaults(() => new Tasks(world.client().store, 't').add('id', 1));
+    throw new Error('failed');
+  }
+  await expect(exploreFaults(scenario, { replay: 'crash at the program: store.delete #1' })).rejects.toThrow(
+    /\nWhere: after .*\n {2}in the handler of the tasks t, from .*coverage.test.ts/,
   );
 });
 

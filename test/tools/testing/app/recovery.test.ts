@@ -2,7 +2,8 @@ import Sqlite from 'libsql';
 import { exploreFaults, fake, openTestApp, type DatabaseTestApp } from 'quorate/app/testing';
 import { Mutex, Tasks } from 'quorate/coordination';
 import { Outbox, saga } from 'quorate/transaction';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Timeline } from '../../../../src/tools/testing/state/timeline.js';
 import { sleep } from './shop.js';
 
 const HOUR = 3_600_000;
@@ -147,6 +148,43 @@ it('`withFaults` waits neither for an unused lease, nor for a retry that is also
     },
     { maxRuns: 4 },
   );
+});
+
+it('`withFaults` waits for a retry after a timeout, although another job of the queue always fails', async () => {
+  async function scenario() {
+    const sent = new Set<unknown>();
+    const send = fake('send', async (to: unknown) => {
+      if (to === 'nobody') throw new Error('no such mailbox');
+      sent.add(to);
+    });
+    const start = (app: App) => {
+      const mutex = new Mutex(app.store, 'm', { ttlMs: 60_000 });
+      app.jobs.queue('q', backoff).work(({ input }) => mutex.run(() => send(input), { timeoutMs: 5000 }));
+    };
+    await using world = await open(start, { database, members: 3, onError() {} });
+    const queue = world.client().jobs.queue('q');
+    await world.withFaults(() => queue.addMany([{ input: 'nobody' }, { input: 'ann' }]));
+    expect([...sent]).toEqual(['ann']);
+  }
+  await exploreFaults(scenario, { maxRuns: 6 });
+});
+
+it('an embedded app skips idle time while a job waits for the lock of a crashed process, and keeps that job', async () => {
+  const step = vi.spyOn(Timeline.prototype, 'step');
+  onTestFinished(() => step.mockRestore());
+  async function scenario() {
+    const events: string[] = [];
+    const write = fake('write', async () => void events.push('written'));
+    const start = (app: App) => {
+      const mutex = new Mutex(app.store, 'm', { ttlMs: HOUR });
+      app.jobs.queue('q').work(({ attempt }) => (events.push(`attempt ${attempt}`), mutex.run(write)));
+    };
+    await using world = await open(start, { members: 3, onError() {} });
+    await world.withFaults(() => parts['job']!.add(world.client()));
+    expect(events).toEqual(['attempt 1', 'attempt 2', 'written']);
+  }
+  await exploreFaults(scenario, { replay: 'crash at the holder of locks/m: before write #1' });
+  expect(step.mock.calls.length).toBeLessThan(30_000);
 });
 
 it('a workload that hangs still times out', async () => {
