@@ -648,6 +648,18 @@ describe('dead letters', () => {
     expect(await world.end(group.deadLetters())).toMatchObject([{ id: 'b' }, { id: 'c' }]);
   });
 
+  it('does not count the stored stacks against the size of the list', async () => {
+    const { world, stream, group, consume, caughtUp } = await numberStream(0, 1);
+    const records = range(1000).map((data) => ({ data, headers: { padding: 'x'.repeat(700) } }));
+    for (const from of [0, 500]) await world.end(stream.append(records.slice(from, from + 500)));
+    const error = Object.assign(new FinalError('a bug'), {
+      stack: `a bug${'\n    at a frame of the handler'.repeat(50)}`,
+    });
+    consume(() => Promise.reject(error));
+    await caughtUp();
+    expect((await world.end(group.deadLetters({ limit: 1000 }))).length).toBe(1000);
+  });
+
   it('lists at most about 1 MiB of dead letters', async () => {
     const { world, group } = await withLetters(JSON.stringify('x'.repeat(530_000)));
     expect((await world.end(group.deadLetters())).length).toBe(2);

@@ -2,7 +2,7 @@ import { reasonWithCauses } from '../../../base/core/reason.js';
 import { storableReason } from '../../../io/sql/table.js';
 import { storableStack } from '../../engine-client/stack.js';
 import { textOfData, withoutOriginals } from '../bytes.js';
-import type { NewRecord, StoredRecord } from '../engine.js';
+import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
 import type { Content, Format } from '../record.js';
 
 /** A record that a group stopped retrying, with its last error. */
@@ -96,6 +96,11 @@ export function decodeDeadLetter(letter: StoredRecord): OriginalRecord & DeadLet
 export function causeOfCopy(letter: StoredRecord): DeadLetterCause {
   const { attempts, error, stack, deadAt = letter.time } = decodeDeadLetter(letter);
   return { attempts, error, stack, deadAt };
+}
+
+/** The approximate size of a letter as {@link toDeadLetter} returns it. */
+export function bytesWithoutStack(letter: StoredRecord): number {
+  return recordBytes(letter) - (decodeDeadLetter(letter).stack?.length ?? 0);
 }
 
 export function toDeadLetter(letter: StoredRecord, format: Format): DeadLetter {

@@ -7,14 +7,14 @@ import { checkSignal, exponentialMs, sleep, withAnySignal, withTimeout } from '.
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { countBetween } from '../count.js';
-import { MAX_NAME_LENGTH, MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
+import { MAX_NAME_LENGTH, MAX_PAGE_BYTES, MAX_RECORDS } from '../engine.js';
 import { groupInUse } from '../errors.js';
 import type { Bounds, GroupEngine, StoredGroup, StoredRecord, StreamEngine, StreamInfo } from '../engine.js';
 import { checkFrom, type From, type Log } from '../log.js';
 import { checkPosition, type Offsets, type Position } from '../position.js';
 import type { Format } from '../record.js';
 import type { StreamParts } from '../stream.js';
-import { toDeadLetter, type DeadLetter } from './dead-letters.js';
+import { bytesWithoutStack, toDeadLetter, type DeadLetter } from './dead-letters.js';
 import { stuckRecordsOf } from './failure-tracker.js';
 import type { PositionTable } from './position-table.js';
 import { correctedStatus, hasReached, type GroupRef } from './progress.js';
@@ -191,7 +191,7 @@ export class Group<Data = unknown> {
     for (let from = dead.from, bytes = 0; from < dead.until && letters.length < limit && bytes <= MAX_PAGE_BYTES;) {
       const page = await this.#deadLog.call(options.signal, (info, signal) => engine.read(info, 0, from, { signal }));
       letters.push(...page.records);
-      bytes = page.records.reduce((sum, record) => sum + recordBytes(record), bytes);
+      bytes = page.records.reduce((sum, record) => sum + bytesWithoutStack(record), bytes);
       from = page.next > from ? page.next : dead.until;
     }
     return letters.slice(0, limit).map((letter) => toDeadLetter(letter, this.#format)) as DeadLetter<Data>[];
