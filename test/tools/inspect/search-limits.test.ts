@@ -28,7 +28,7 @@ describe('a search for the jobs of a key', () => {
       await mail.cancel(['retried']);
       return page;
     });
-    expect(await view('jobs/find?id=k')).toMatchObject({
+    expect(await view('jobs/find?keys=true&id=k')).toMatchObject({
       matches: [],
       unsearched: ["the key's jobs in mail that changed state meanwhile"],
     });
@@ -46,14 +46,17 @@ describe('a search for the jobs of a key', () => {
       await runSeconds(1);
       return page;
     });
-    expect(await view('jobs/find?id=k')).toMatchObject({ matches: [{ job: { state: 'running' } }], unsearched: [] });
+    expect(await view('jobs/find?keys=true&id=k')).toMatchObject({
+      matches: [{ job: { state: 'running' } }],
+      unsearched: [],
+    });
   });
 
   it('finds a retry that is due, behind the unstarted jobs of its key', async () => {
     const { mail, view } = await withRetry();
     await mail.addMany(many(40, { key: 'k' }));
     await mail.runNow(['retried']);
-    const { matches, unsearched } = await view('jobs/find?id=k');
+    const { matches, unsearched } = await view('jobs/find?keys=true&id=k');
     expect([matches.length, matches[0].job.id]).toEqual([26, 'retried']);
     expect(unsearched).toEqual(["the key's waiting jobs in mail after the first 25"]);
   });
@@ -61,7 +64,9 @@ describe('a search for the jobs of a key', () => {
   it('says so if a retry is beyond the scan', async () => {
     const { mail, view } = await withRetry();
     await mail.addMany(many(5001, { delayMs: 60_000 }));
-    expect((await view('jobs/find?id=k')).unsearched).toContain('the delayed jobs of mail after the first 5,000');
+    expect((await view('jobs/find?keys=true&id=k')).unsearched).toContain(
+      'the delayed jobs of mail after the first 5,000',
+    );
   });
 
   it('says so if there are too many matches, and keeps equal ids of different queues', async () => {
@@ -69,7 +74,7 @@ describe('a search for the jobs of a key', () => {
     const mail = app.jobs.queue('mail');
     await mail.cancel((await mail.addMany(many(30, { key: 'k' }))).map(({ id }) => id));
     for (const name of ['a', 'b']) await app.jobs.queue(name).add(0, { id: 'same', key: 'k' });
-    expect(await view('jobs/find?id=k')).toMatchObject({
+    expect(await view('jobs/find?keys=true&id=k')).toMatchObject({
       matches: { length: 27 },
       unsearched: ['the dead jobs of mail after the newest 25'],
     });
@@ -84,7 +89,10 @@ it('an engine without indexes finds a key, and runs only the retries that are no
   await worker.close();
   await mail.runNow(['due']);
   Object.assign(app.jobs.engine, { listKey: undefined, browse: undefined });
-  expect(await view('jobs/find?id=k')).toMatchObject({ matches: [{ job: { id: 'retried' } }], unsearched: [] });
+  expect(await view('jobs/find?keys=true&id=k')).toMatchObject({
+    matches: [{ job: { id: 'retried' } }],
+    unsearched: [],
+  });
   const runNow = vi.spyOn(mail, 'runNow');
   await drive(clock, runRetriesNow(app.jobs, mail, { clock }), 1000);
   expect(runNow.mock.calls.map(([ids]) => ids)).toEqual([['retried']]);
@@ -101,7 +109,10 @@ it('a search says which dead letters and sagas it left out', async () => {
     await Promise.all([orders.append({ key: 'ann', data }), app.sagas.start(order, `ann/${data}`)]);
   await runSeconds(5);
   for (const part of ['streams', 'sagas'])
-    expect(await view(`${part}/find?id=ann`)).toMatchObject({ matches: { length: 25 }, unsearched: { length: 1 } });
+    expect(await view(`${part}/find?keys=true&id=ann`)).toMatchObject({
+      matches: { length: 25 },
+      unsearched: { length: 1 },
+    });
 });
 
 it('a search finds a stuck record whose key was shortened, and a saga with its latest stack', async () => {
@@ -114,7 +125,7 @@ it('a search finds a stuck record whose key was shortened, and a saga with its l
   app.sagas.work([order]);
   await app.sagas.start(order, 'a');
   await runSeconds(120);
-  expect((await view(`streams/find?id=${key}`)).matches).toMatchObject([
+  expect((await view(`streams/find?keys=true&id=${key}`)).matches).toMatchObject([
     { stuck: { key: expect.stringMatching(/…$/) } },
   ]);
   message = 'second';

@@ -19,7 +19,9 @@ describe('the search', () => {
     const { app, view, runSeconds } = await openIncident();
     await startOrderIncident(app);
     await runSeconds(150);
-    const results = await Promise.all(['jobs', 'streams', 'sagas'].map((part) => view(`${part}/find?id=${ORDER}`)));
+    const results = await Promise.all(
+      ['jobs', 'streams', 'sagas'].map((part) => view(`${part}/find?keys=true&id=${ORDER}`)),
+    );
     expect(results.flatMap(({ matches }) => matches)).toMatchObject([
       { query: { queue: 'mails' }, job: { state: 'dead', stack } },
       { query: { queue: 'invoices' }, job: { state: 'waiting', isDelayed: true, stack } },
@@ -37,6 +39,20 @@ describe('the search', () => {
     expect(await view('streams/group?stream=orders&group=shipping')).toMatchObject({ stuck: [{ stack }] });
   });
 
+  it('matches only ids without the parameter keys', async () => {
+    const { app, view, runSeconds } = await openIncident();
+    await startOrderIncident(app);
+    await runSeconds(150);
+    const count = async (path: string) => (await view(path)).matches.length;
+    const paths = [
+      `jobs/find?id=${ORDER}`,
+      `streams/find?id=${ORDER}`,
+      'sagas/find?id=order',
+      `sagas/find?id=${ORDER}`,
+    ];
+    expect(await Promise.all(paths.map(count))).toEqual([0, 0, 0, 1]);
+  });
+
   it('uses the index of keys, and does not read the backlog', async () => {
     const { app, view, runSeconds } = await openIncident();
     const mail = app.jobs.queue('mail', BACKOFF);
@@ -46,7 +62,7 @@ describe('the search', () => {
     await worker.close();
     await mail.addMany([...many(3000), { id: 'next', input: 0, key: 'k' }]);
     const list = vi.spyOn(app.jobs.engine, 'list');
-    expect(await view('jobs/find?id=k')).toMatchObject({
+    expect(await view('jobs/find?keys=true&id=k')).toMatchObject({
       matches: [{ job: { id: 'retried' } }, { job: { id: 'next' } }],
       unsearched: [],
     });
@@ -60,7 +76,7 @@ describe('the search', () => {
     const mail = app.jobs.queue('mail');
     await mail.cancel((await mail.addMany([{ input: 0, key: 'old' }, ...many(5500)])).map(({ id }) => id));
     const list = vi.spyOn(app.jobs.engine, 'list');
-    expect(await view('jobs/find?id=old')).toMatchObject({
+    expect(await view('jobs/find?keys=true&id=old')).toMatchObject({
       matches: [],
       unsearched: ['the dead jobs of mail after the newest 5,000'],
     });
@@ -73,7 +89,7 @@ describe('the search', () => {
     scene.before = () => new Promise((resolve) => scene.clock.after(1500, () => resolve(null)));
     const inspection = inspect({ jobs: scene.jobs }, { clock: scene.clock });
     onTestFinished(() => inspection.close());
-    const { json } = await drive(scene.clock, ask(inspection, '/views/jobs/find?id=0'), 10_000);
+    const { json } = await drive(scene.clock, ask(inspection, '/views/jobs/find?keys=true&id=0'), 10_000);
     expect(json).toMatchObject({ matches: [{ job: { id: '0' } }], unsearched: { length: 3 } });
   });
 
@@ -84,8 +100,8 @@ describe('the search', () => {
     app.sagas.work([order]);
     for (const id of ['ann/order-1', 'order-12', 'preorder-1']) await app.sagas.start(order, id);
     await runSeconds(1);
-    expect((await view('sagas/find?id=order-1')).matches).toMatchObject([{ query: { id: 'ann/order-1' } }]);
-    expect((await view('sagas/find?id=(order')).matches).toEqual([]);
+    expect((await view('sagas/find?keys=true&id=order-1')).matches).toMatchObject([{ query: { id: 'ann/order-1' } }]);
+    expect((await view('sagas/find?keys=true&id=(order')).matches).toEqual([]);
   });
 });
 

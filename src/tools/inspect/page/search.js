@@ -93,7 +93,7 @@ async function searchPart(name, part, id) {
   try {
     /** @type {import('../views/view.js').SearchResult} */
     const { matches, isComplete, unsearched } = await fetchJson(
-      `views/${encodeURIComponent(name)}/find${urlOf({ id })}`,
+      `views/${encodeURIComponent(name)}/find${urlOf({ id, keys: 'true' })}`,
     );
     return {
       findings: matches.map((match) => ({ ...describe(match, button), route: { part: name, ...match.query } })),

@@ -24,6 +24,7 @@ import {
   formatJson,
   PAGE_SIZE,
   parameter,
+  searchesKeys,
   type Match,
   type SearchResult,
   type ViewRequest,
@@ -91,7 +92,7 @@ async function findJobs(jobs: Jobs, request: ViewRequest): Promise<SearchResult<
   const queues = await jobs.queues({ signal });
   const byId = await countInBatches(queues, signal, (queue) => jobs.engine.get(queue, id, { signal }));
   const byKey = new KeySearch(jobs, id, request);
-  await byKey.run(queues);
+  if (searchesKeys(query)) await byKey.run(queues);
   // A job is found twice if its id is its key, or if its state changed during the search.
   const all = [...byId.filter((job) => job !== null), ...byKey.found];
   const found = [...new Map(all.map((job) => [`${job.queue} ${job.id}`, job])).values()];

@@ -22,6 +22,7 @@ import {
   formatJson,
   PAGE_SIZE,
   parameter,
+  searchesKeys,
   type Match,
   type SearchResult,
   type ViewRequest,
@@ -121,7 +122,7 @@ async function findRecords(streams: Streams, request: ViewRequest): Promise<Sear
   const groups = (await countStreams(streams.engine, signal)).flatMap(({ groups }) => groups);
   const results: SearchResult<RecordMatch>[] = [];
   for (const { stream, group, dead, stuck = [] } of groups) {
-    const records = stuck.filter(({ id, key }) => isWanted(id) || isWanted(key));
+    const records = stuck.filter(({ id, key }) => isWanted(id) || (searchesKeys(query) && isWanted(key)));
     const matches = (await withStacks(streams.stream(stream), group, records, { signal })).map((record) => ({
       title: `Record that ${group} of ${stream} is stuck on`,
       query: { view: 'group', stream, group },
@@ -142,17 +143,18 @@ async function findDeadLetters(
   stream: Stream,
   group: string,
   wanted: string,
-  { signal, isLate }: ViewRequest,
+  { query, signal, isLate }: ViewRequest,
 ): Promise<SearchResult<RecordMatch>> {
+  const byKey = searchesKeys(query);
   const letters = new Map<string, DeadLetterRow & Stack>();
   let read = 0;
   const next = await scanDeadLetters(stream, group, { signal }, (stored) => {
     const { record, partition, attempts, error, stack = '', deadAt = stored.time } = decodeDeadLetter(stored);
     const { id, key, offset } = record;
     read++;
-    if ((id === wanted || key === wanted) && !letters.has(id))
+    if ((id === wanted || (byKey && key === wanted)) && !letters.has(id))
       letters.set(id, { id, key, partition, offset, attempts, error, stack, deadAt });
-    return letters.size >= PAGE_SIZE || isLate();
+    return byKey ? letters.size >= PAGE_SIZE || isLate() : letters.size > 0;
   });
   const subject = `${group} of ${stream.name}`;
   return {
@@ -162,7 +164,8 @@ async function findDeadLetters(
       letter,
     })),
     isComplete: next === null || letters.has(wanted),
-    unsearched: next === null ? [] : [`the dead letters of ${subject} after the oldest ${read.toLocaleString('en')}`],
+    unsearched:
+      next === null || !byKey ? [] : [`the dead letters of ${subject} after the oldest ${read.toLocaleString('en')}`],
   };
 }
 

@@ -23,6 +23,7 @@ import {
   MAX_DETAIL_LENGTH,
   PAGE_SIZE,
   parameter,
+  searchesKeys,
   type Match,
   type SearchResult,
   type ViewRequest,
@@ -161,9 +162,7 @@ async function findTransaction(
   { query, signal }: ViewRequest,
 ): Promise<SearchResult<SagaMatch>> {
   const wanted = parameter(query, 'id');
-  const stuck =
-    (await store.browse?.({ filter: 'stuck', after: null, limit: MAX_LISTED }))?.map(([, id]) => id) ??
-    (await store.list({ stuck: true, limit: MAX_LISTED })).map(({ id }) => id);
+  const stuck = searchesKeys(query) ? await listStuckIds(store) : [];
   const related = stuck.filter((id) => id !== wanted && containsWord(id, wanted));
   const found = await countInBatches([wanted, ...related.slice(0, PAGE_SIZE)], signal, (id) => store.get(id));
   const matches = found
@@ -179,6 +178,13 @@ async function findTransaction(
     isComplete: true,
     unsearched: isPartial ? ['the newer stuck sagas whose id only contains it'] : [],
   };
+}
+
+async function listStuckIds(store: TransactionStore): Promise<string[]> {
+  return (
+    (await store.browse?.({ filter: 'stuck', after: null, limit: MAX_LISTED }))?.map(([, id]) => id) ??
+    (await store.list({ stuck: true, limit: MAX_LISTED })).map(({ id }) => id)
+  );
 }
 
 /** Whether `word` occurs in `text` between separators, so that `order-1` is not found in `order-12`. */

@@ -44,6 +44,9 @@ export interface Match {
   readonly query: Readonly<Record<string, string>>;
 }
 
+/** Whether the view `find` also matches keys, and parts of sagas' ids. */
+export const searchesKeys = (query: ViewRequest['query']): boolean => query.get('keys') === 'true';
+
 /** The result of the view `find`. */
 export interface SearchResult<Found extends Match = Match> {
   /** The items with the wanted id or key. */
