@@ -6,7 +6,7 @@ import { isInstance } from '../../../base/core/copies.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { observeLease } from '../../../base/waiting/index.js';
+import { observeLease, observeRetry } from '../../../base/waiting/index.js';
 import type { Query } from '../../../io/sql/query.js';
 import { BranchFence } from '../fence.js';
 import { tryEnterFence } from '../finish.js';
@@ -61,6 +61,8 @@ export class HalfMessages {
   readonly #checkAfterMs: number;
   readonly #reporting: ReportOptions;
   readonly #report: Report<[id: string]>;
+  /** The calls of `send` in progress. If the process dies, only a check settles their messages. */
+  #openSends = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: HalfMessagesOptions) {
@@ -71,7 +73,7 @@ export class HalfMessages {
     if (!isInstance(outbox, Outbox)) throw new InvalidOptionError('outbox', outbox, 'an Outbox');
     if (!isInstance(fence, BranchFence)) throw new InvalidOptionError('fence', fence, 'a BranchFence');
     this.#checkAfterMs = checkNumber('checkAfterMs', checkAfterMs, { min: 0, max: 1e9 });
-    observeLease(outbox.database.clock, checkAfterMs, () => true); // only the check sends a crashed producer's message
+    observeLease(outbox.database.clock, checkAfterMs, () => this.#openSends > 0);
     this.#outbox = outbox;
     this.#fence = fence;
     this.#table = new HalfTable(outbox.database, `quorate_half_${producer}`, 'due');
@@ -103,6 +105,15 @@ export class HalfMessages {
    * message; nothing happened
    */
   async send<Result>(message: OutboxMessage, work: (query: Query) => Result | Promise<Result>): Promise<Result> {
+    this.#openSends++;
+    try {
+      return await this.#send(message, work);
+    } finally {
+      this.#openSends--;
+    }
+  }
+
+  async #send<Result>(message: OutboxMessage, work: (query: Query) => Result | Promise<Result>): Promise<Result> {
     const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
     const { clock } = this.#outbox.database;
     const halfMessage = {
@@ -112,10 +123,13 @@ export class HalfMessages {
       due: clock.wall() + this.#checkAfterMs,
     };
     const isNew = await this.#table.retain(halfMessage);
-    const reportAndLeaveForCheck = (error: unknown): void => this.#report(error, id);
-    let hasFailed = false;
+    const reportAndLeaveForCheck = (error: unknown): void => {
+      observeRetry(clock, this.#table.name, this.#checkAfterMs, error);
+      this.#report(error, id);
+    };
+    let [hasRun, hasFailed] = [false, false];
     const attempt = async (query: Query): Promise<Result> => {
-      hasFailed = true;
+      hasRun = hasFailed = true;
       const result = await work(query);
       await this.#order.stamp(query, id);
       hasFailed = false;
@@ -134,8 +148,9 @@ export class HalfMessages {
         `the transaction of message ${id} began too late, after a check had discarded the message; ${remedy}`,
       );
     }
-    // If an earlier call committed and its message row was gone, that message has already moved to the outbox.
-    const wasSubmitted = answer.verdict === 'repeated' && isNew;
+    // If an earlier call committed and its message row was gone, that message has already moved to the outbox. The
+    // verdict is also `repeated` if this call committed, but the response to its COMMIT was lost.
+    const wasSubmitted = answer.verdict === 'repeated' && isNew && !hasRun;
     await (wasSubmitted ? this.discard(id) : this.#release(halfMessage)).catch(reportAndLeaveForCheck);
     return answer.result as Result;
   }

@@ -3,6 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { BranchFence, HalfMessages, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { HalfTable } from '../../../../src/services/transaction/messages/half-table.js';
+import { connectionReset, intercept } from '../intercept.js';
 import { driverError, scriptedDatabase } from '../scripted-database.js';
 
 /** A message that is due for its check, and whose transaction is still open in PostgreSQL. */
@@ -48,3 +49,20 @@ it.each([{ producer: 'a.b' }, { producer: 'p'.repeat(21) }, { outbox: {} }, { fe
     expect(() => new HalfMessages(options)).toThrow(expect.objectContaining({ option: Object.keys(wrong)[0] }));
   },
 );
+
+it('`send` releases its message if the response to the COMMIT of its transaction is lost', async () => {
+  const { outbox } = await waitingMessage();
+  let losesResponse = false;
+  const database = intercept(outbox.database, async (text, run) => {
+    const result = await run();
+    if (!losesResponse || text !== 'COMMIT') return result;
+    losesResponse = false;
+    throw connectionReset();
+  });
+  const fence = new BranchFence(database);
+  await fence.createTable();
+  const work = vi.fn(() => void (losesResponse = true));
+  await new HalfMessages({ producer: 'p', outbox, fence }).send({ key: 'other', body: 1 }, work);
+  expect([losesResponse, work.mock.calls.length]).toEqual([false, 1]);
+  expect(await outbox.status()).toMatchObject({ waiting: 1 });
+});
