@@ -158,9 +158,10 @@ export class EventFaults {
     world.history.addFault(event, phase === 'timer' ? userFrames(point.origin) : [], () => locate(point, interrupted));
     if (fault === 'rejection' || fault === 'lost response') {
       world.record(event);
-      world.recovery.expectFailure(simProcess);
+      const error = Object.assign(new Error(`injected fault: ${event}`), { code: ERROR_CODES[fault] });
+      world.recovery.expectFailure(simProcess, error);
       world.failOnUnhandledRejection();
-      return Object.assign(new Error(`injected fault: ${event}`), { code: ERROR_CODES[fault] });
+      return error;
     }
     this.#activeFault = world.test
       .enter(() => (fault === 'freeze' ? this.#freeze(member, simProcess, freezeMs) : this.#crash(member)))

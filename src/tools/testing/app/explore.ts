@@ -8,6 +8,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { FaultPlan } from './event-faults.js';
 import { faultsAt, isCallPhase, type FaultPhase, type FaultPoint, type PointFault } from './fault-points.js';
+import { MIN_FAULT_MS, type IsUsualRetry } from './recovery.js';
 import { onTestTimeout } from './test-timeout.js';
 import type { AppWorld } from './world.js';
 
@@ -75,8 +76,7 @@ export interface ExplorationRun {
   readonly replay: string;
   /** Aborts when the test runner has given up on the test. */
   readonly timedOut: AbortSignal;
-  /** The retries that are still pending at the end of the run without faults, by their source and kind of error. */
-  readonly usualRetries: ReadonlySet<string>;
+  readonly isUsualRetry: IsUsualRetry;
   readonly opened: { readonly world: AppWorld; close(): Promise<void> }[];
 }
 
@@ -122,30 +122,51 @@ export async function exploreFaults(
   signal?.throwIfAborted();
   const timeout = new AbortController();
   onTestTimeout(() => timeout.abort());
-  const first = await runWith(scenario, replay, timeout.signal, new Set());
-  const { visits } = first;
   if (replay !== undefined) {
-    if (first.wasInjected) return coverageOf(first, new Set([replay]), 1);
+    const result = await replayFault(scenario, replay, timeout.signal);
+    if (result.wasInjected) return coverageOf(result, new Set([replay]), 1);
     throw new InvalidOptionError(
       'replay',
       replay,
       'a fault at a point that the scenario reaches; leave it out to try all',
     );
   }
+  const first = await runWith(scenario, undefined, timeout.signal, () => false);
+  const { visits } = first;
   if (pointsOf(visits).length === 0) {
     const remedy = 'call openTestApp in it, and start the work of the members inside withFaults';
     throw new QuorateError('simulation-failed', `the scenario reached no fault point; ${remedy}`);
   }
   const usual = options.maxRuns === undefined ? defaultFaults(visits) : rankFaults(visits).slice(0, options.maxRuns);
   const faults = preferNewPaths(usual, visits);
-  const usualRetries = new Set(first.worlds.flatMap(({ recovery }) => [...recovery.pendingRetries]));
   const tried = new Set<string>();
   for (const fault of faults) {
     signal?.throwIfAborted();
-    if ((await runWith(scenario, fault, timeout.signal, usualRetries)).wasInjected) tried.add(fault);
+    if ((await runWith(scenario, fault, timeout.signal, usualRetriesOf(first))).wasInjected) tried.add(fault);
   }
   return coverageOf(first, tried, faults.length);
 }
+
+/**
+ * Repeats one run of an exploration. Whether that run waited for a long retry depended on the run without faults, so
+ * in that case both are repeated.
+ */
+async function replayFault(scenario: () => unknown, name: string, timedOut: AbortSignal): Promise<RunResult> {
+  let hasLongRetry = false;
+  const run = runWith(scenario, name, timedOut, (_, delayMs) => {
+    hasLongRetry ||= delayMs > MIN_FAULT_MS;
+    return false;
+  });
+  await run.catch(() => {});
+  if (!hasLongRetry) return run;
+  const faultless = await runWith(scenario, undefined, timedOut, () => false).catch(() => ({ worlds: [] }));
+  return runWith(scenario, name, timedOut, usualRetriesOf(faultless));
+}
+
+const usualRetriesOf =
+  ({ worlds }: Pick<RunResult, 'worlds'>): IsUsualRetry =>
+  (kind) =>
+    worlds.some(({ recovery }) => recovery.pendingRetries.has(kind));
 
 const pointsOf = (visits: readonly Visit[]): Visit[] =>
   visits.filter((visit) => visit.pass === 1 && faultsAt(visit).length > 0);
@@ -203,7 +224,7 @@ async function runWith(
   scenario: () => unknown,
   name: string | undefined,
   timedOut: AbortSignal,
-  usualRetries: ReadonlySet<string>,
+  isUsualRetry: IsUsualRetry,
 ): Promise<RunResult> {
   const result: RunResult = { visits: [], wasInjected: false, worlds: [] };
   const [passes, paths] = [new Map<string, number>(), new Set<string>()];
@@ -222,7 +243,7 @@ async function runWith(
     name === undefined
       ? 'The scenario fails even without a fault.'
       : `Replay: exploreFaults(scenario, { replay: ${JSON.stringify(name)} })`;
-  const run: ExplorationRun = { plan, replay, timedOut, usualRetries, opened: [] };
+  const run: ExplorationRun = { plan, replay, timedOut, isUsualRetry, opened: [] };
   try {
     await exploration.run(run, scenario);
     for (const app of run.opened) await app.close();

@@ -193,8 +193,9 @@ export class FaultPoints {
 
   /** Adds a fault point just before a timer's callback. `ms` is the delay of a timer that fires once. */
   timer(simProcess: SimulatedProcess, callback: () => void, ms?: number): () => void {
-    if (ms !== undefined && this.#activityOf(simProcess)?.item !== undefined)
-      simProcess.world.recovery.expectTimer(simProcess, ms);
+    const running = this.#activityOf(simProcess);
+    if (ms !== undefined && running?.item !== undefined)
+      simProcess.world.recovery.expectTimer(simProcess, ms, () => this.#running.has(running));
     const pointAt = this.#beginWait(simProcess, 'timer');
     return () => {
       if (this.inject?.(pointAt('timer', 'before its timer fired')) === true) simProcess.call(callback);

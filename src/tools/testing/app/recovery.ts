@@ -3,6 +3,7 @@
  * components declare. Most of a long recovery is skipped as idle time.
  */
 import { isTemporary } from '../../../base/core/error-meaning.js';
+import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import type { Timeline } from '../state/timeline.js';
 import type { SimulatedProcess } from './process.js';
@@ -25,12 +26,24 @@ const MAX_INDIRECT_RETRIES = 5;
 /** How long after an error a handler may set its backoff timer. That leaves time for a rollback. */
 const REACTION_MS = 100;
 
+/** A timer is a backoff if its handler still runs after this time. Otherwise it is a timeout that was not needed. */
+const BACKOFF_CHECK_MS = 10_000;
+
+/** Whether a crash, freeze or partition can cause this error. Any other outage is part of the test's fakes. */
+function mayFollowFault(error: { readonly name?: unknown; readonly code?: unknown }): boolean {
+  if (isQuorateError(error)) return isTemporary(error) && error.code !== 'rate-limited';
+  return error.name === 'TimeoutError' || error.code === 'ETIMEDOUT';
+}
+
 /** Adds time in which a process can poll for work that has become due, and then do it. */
 const withMargin = (ms: number): number => Math.ceil(ms + Math.min(Math.max(ms / 4, 10_000), 60_000));
 
 /** Names the retries of a source after one kind of error. Messages are left out, since they vary between runs. */
 const kindOf = (source: string, error: unknown): string =>
   [source, ...causesOf(error).map((cause) => String(Reflect.get(cause, 'code') ?? cause.name))].join(' ');
+
+/** Whether a retry of this kind is still pending at the end of a run without faults. */
+export type IsUsualRetry = (kind: string, delayMs: number) => boolean;
 
 export class Recovery {
   /** The time by which the app will have taken over or retried all work that faults have interrupted. */
@@ -42,17 +55,17 @@ export class Recovery {
   /** When the last retry of each kind is due. */
   readonly #retryTimes = new Map<string, number>();
   readonly #timeline: Timeline;
-  readonly #usualRetries: ReadonlySet<string> | undefined;
+  readonly #isUsualRetry: IsUsualRetry | undefined;
   readonly #indirectRetries = new Map<string, number>();
   /** The process whose call got an injected error, until it schedules a retry or has recovered. */
-  #rejected: { readonly owner: SimulatedProcess; readonly at: number } | undefined;
+  #rejected: { readonly owner: SimulatedProcess; readonly at: number; readonly error: Error } | undefined;
   #isActive = false;
   #hasLongLease = false;
 
-  /** @param usualRetries - the `pendingRetries` of a run without faults, if there was one */
-  constructor(timeline: Timeline, usualRetries: ReadonlySet<string> | undefined) {
+  /** @param isUsualRetry - absent under random faults, which have no run to compare with */
+  constructor(timeline: Timeline, isUsualRetry: IsUsualRetry | undefined) {
     this.#timeline = timeline;
-    this.#usualRetries = usualRetries;
+    this.#isUsualRetry = isUsualRetry;
   }
 
   /** Whether skipped time counts against leases, down to their last `UNSKIPPED_MS`. Otherwise they stand still. */
@@ -87,8 +100,8 @@ export class Recovery {
   }
 
   /** Records that a call of a process gets an injected error. */
-  expectFailure(owner: SimulatedProcess): void {
-    this.#rejected = { owner, at: this.#timeline.clock.now() };
+  expectFailure(owner: SimulatedProcess, error: Error): void {
+    this.#rejected = { owner, at: this.#timeline.clock.now(), error };
     this.#extend(MIN_FAULT_MS);
   }
 
@@ -98,26 +111,35 @@ export class Recovery {
     const kind = kindOf(source, error);
     this.#retryTimes.set(kind, Math.max(this.#retryTimes.get(kind) ?? 0, now + delayMs));
     if (this.endsAt === 0 || delayMs === Infinity) return;
-    const isDirect = this.#rejected?.owner === owner && now < this.#rejected.at + MIN_FAULT_MS;
+    const isDirect = this.#isDirectRetry(owner, source, delayMs, error);
     if (isDirect && withMargin(delayMs) > MIN_FAULT_MS) this.#rejected = undefined;
-    if (isDirect || this.#isIndirectRetry(source, error)) this.#expectWorkIn(delayMs);
+    if (isDirect || this.#isIndirectRetry(source, delayMs, error)) this.#expectWorkIn(delayMs);
   }
 
   /** Waits for a timer that a handler sets right after an injected error: the backoff of the user's own retry. */
-  expectTimer(owner: SimulatedProcess, ms: number): void {
-    if (this.#rejected?.owner === owner && this.#timeline.clock.now() < this.#rejected.at + REACTION_MS)
-      this.#expectWorkIn(ms);
+  expectTimer(owner: SimulatedProcess, ms: number, isRunning: () => boolean): void {
+    const { clock } = this.#timeline;
+    if (this.#rejected?.owner !== owner || clock.now() >= this.#rejected.at + REACTION_MS) return;
+    if (ms > BACKOFF_CHECK_MS)
+      clock.after(BACKOFF_CHECK_MS, () => this.#isActive && isRunning() && this.#expectWorkIn(ms - BACKOFF_CHECK_MS));
+  }
+
+  /** Whether a retry follows an injected error. If it also occurs without faults, it must have that error. */
+  #isDirectRetry(owner: SimulatedProcess, source: string, delayMs: number, error: unknown): boolean {
+    if (this.#rejected?.owner !== owner || this.#timeline.clock.now() >= this.#rejected.at + MIN_FAULT_MS) return false;
+    if (error === undefined || causesOf(error).includes(this.#rejected.error)) return true;
+    return !this.#isUsualRetry?.(kindOf(source, error), delayMs);
   }
 
   /**
    * Whether a retry is a later effect of a fault. Without a run to compare with, only a timeout or an outage counts,
    * or a failure whose error is unknown.
    */
-  #isIndirectRetry(source: string, error: unknown): boolean {
+  #isIndirectRetry(source: string, delayMs: number, error: unknown): boolean {
     const isUnusual =
-      this.#usualRetries === undefined
-        ? error === undefined || causesOf(error).some(isTemporary)
-        : !this.#usualRetries.has(kindOf(source, error));
+      this.#isUsualRetry === undefined
+        ? error === undefined || causesOf(error).some(mayFollowFault)
+        : !this.#isUsualRetry(kindOf(source, error), delayMs);
     if (!isUnusual) return false;
     const count = (this.#indirectRetries.get(source) ?? 0) + 1;
     this.#indirectRetries.set(source, count);

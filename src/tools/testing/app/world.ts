@@ -48,9 +48,9 @@ export class AppWorld extends World {
   #released = deferred();
   #hasWarned = false;
 
-  constructor(settings: Settings, { replay, usualRetries }: Partial<ExplorationRun> = {}) {
+  constructor(settings: Settings, { replay, isUsualRetry }: Partial<ExplorationRun> = {}) {
     super(settings, true);
-    this.recovery = new Recovery(this.timeline, usualRetries);
+    this.recovery = new Recovery(this.timeline, isUsualRetry);
     this.timeline.onSkip = (ms) => this.liveProcesses.forEach((simProcess) => simProcess.onSkip(ms));
     this.history = new History(settings.seed, this.timeline.clock, this.faultPoints, replay);
     this.test = new SimulatedProcess('the test', this, this.random('test'));
