@@ -94,3 +94,42 @@ it.each([
   }
   await exploreFaults(scenario, { replay: `${fault} #1` });
 });
+
+it('after a crash, `withFaults` waits for the retry of a job that timed out', async () => {
+  let attempts = 0;
+  await using world = await openTestApp({ database, onError() {} }, (app) =>
+    app.jobs.queue('q', { backoffMs: HOUR, maxBackoffMs: HOUR }).work(({ attempt }) => {
+      if ((attempts = attempt) === 1) throw new DOMException('too slow', 'TimeoutError');
+    }),
+  );
+  await world.withFaults(() => world.crash('c').then(() => world.client().jobs.queue('q').add(1)));
+  expect(attempts).toBeGreaterThan(1);
+});
+
+it('`withFaults` waits for a record that its handler postpones after a rejection', async () => {
+  async function scenario() {
+    let isSent = false;
+    const send = fake('send', async () => void (isSent = true));
+    const handle = () => send().catch(() => Promise.reject(new RetryLaterError({ delayMs: HOUR })));
+    await using world = await openTestApp({ database, members: 1 }, (app) =>
+      app.streams.stream('s', { partitions: 1 }).consume('g', handle),
+    );
+    await world.withFaults(() => world.client().streams.stream('s').append({ data: 1 }));
+    expect(isSent).toBe(true);
+  }
+  await exploreFaults(scenario, { replay: 'rejection at the handler of the group g of the stream s: before send #1' });
+});
+
+it('no fault is injected in a recovery that lasts beyond two minutes after the workload', async () => {
+  async function scenario() {
+    const send = fake('send', async () => {});
+    await using world = await openTestApp({ database, members: 2 }, (app) => app.jobs.queue('q').work(() => send()));
+    await world
+      .client()
+      .jobs.queue('q')
+      .add(1, { delayMs: HOUR / 6 });
+    await world.runOn('a', (app) => app.store.openSession({ ttlMs: HOUR }));
+    await world.withFaults(() => world.crash('a'));
+  }
+  await expect(exploreFaults(scenario)).rejects.toThrow('reached no fault point');
+});

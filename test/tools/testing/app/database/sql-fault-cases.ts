@@ -53,6 +53,29 @@ export function sqlFaultCases(database: DatabaseTestAppOptions['database']): voi
     });
   });
 
+  it('after a rejected COMMIT, the next statement is outside the transaction', async () => {
+    expect(await replay('rejection at a request: before COMMIT', [...transaction, insert('bun')])).toMatchObject({
+      items: isSqlite ? ['bun'] : [],
+    });
+  });
+
+  it('a failed connection frees the database before its release, and emits `error` if it is lost', async () => {
+    async function scenario() {
+      const codes: string[] = [];
+      await using world = await openTestApp({ database, members: 1, sqlFaults: true }, (_, { pool }) => pool);
+      const request = () =>
+        world.runOn('a', async (_, pool) => {
+          const client = await pool.connect();
+          client.on('error', (error: NodeJS.ErrnoException) => void codes.push(error.code ?? 'no code'));
+          for (const text of transaction) await client.query(text).catch(() => pool.query(insert('bun')));
+          client.release();
+        });
+      await world.withFaults(request);
+      expect(codes).toEqual(isSqlite ? [] : ['ECONNRESET']);
+    }
+    await exploreFaults(scenario, { replay: 'rejection at a request: before COMMIT #1' });
+  });
+
   it('a rejected statement ends a PostgreSQL connection, and undoes only itself on SQLite', async () => {
     expect(await replay('rejection at a request: before INSERT orders (call 2)', transaction)).toEqual({
       outcomes: ['ok', 'ok', rejection, isSqlite ? 'ok' : 'no code'],
