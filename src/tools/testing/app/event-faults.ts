@@ -3,7 +3,14 @@
  * end of a handler, a timer or a write. The `world` is the simulated environment that the processes share.
  */
 import { isQuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import {
+  checkBoolean,
+  checkFunction,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  pickOptions,
+} from '../../../base/core/options.js';
 import { sleepInBackground } from '../../../base/waiting/index.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import { RandomFaults, type Fault } from '../state/faults.js';
@@ -78,8 +85,13 @@ export class EventFaults {
 
   async during<Value>(workload: () => Value | PromiseLike<Value>, options: AppFaultOptions = {}): Promise<Value> {
     checkFunction('workload', workload);
-    checkOptionKeys('withFaults', checkOptions('options', options), 'definitionFor disturbances timeoutMs');
-    const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_TIMEOUT_MS } = options;
+    checkOptionKeys(
+      'withFaults',
+      checkOptions('options', options),
+      'definitionFor disturbances timeoutMs waitForRecovery',
+    );
+    const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_TIMEOUT_MS, waitForRecovery } = options;
+    checkBoolean('waitForRecovery', waitForRecovery ?? false);
     const world = this.#world;
     const onFault = ({ type, members: ids }: Fault): void => {
       // Record only network faults in the trace. Each member records its own crashes, stops and freezes.
@@ -90,7 +102,7 @@ export class EventFaults {
       const plan = this.#plan ?? this.#randomPlan();
       this.#isActive = true;
       this.#injectsUntil = Infinity;
-      world.recovery.reset(true);
+      world.recovery.reset(true, waitForRecovery);
       world.faultPoints.inject = (point) => this.#inject(point, plan);
       return this.#awaitWorkload(workload, timeoutMs);
     };
@@ -208,6 +220,8 @@ export class EventFaults {
     const world = this.#world;
     const { recovery } = world;
     const { clock, protocolClock } = world.timeline;
+    const { extraWaitMs } = recovery.settings;
+    if (extraWaitMs !== undefined) await sleepInBackground(clock, extraWaitMs + MIN_FAULT_MS);
     this.#injectsUntil = clock.now() + MAX_IDLE_WAIT_MS;
     const giveUpAt = (): number =>
       Math.max(this.#injectsUntil, recovery.overtimeMs > 0 ? recovery.endsAt - MIN_FAULT_MS + MAX_IDLE_WAIT_MS : 0);

@@ -2,15 +2,12 @@
  * Systematic fault injection. Runs a scenario once to record its fault points, the places in the user's code that a
  * fault can interrupt, and then reruns it with one fault at each.
  */
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkSignal } from '../../../base/waiting/index.js';
-import type { FaultPlan } from './event-faults.js';
-import { faultsAt, isCallPhase, type FaultPhase, type FaultPoint, type PointFault } from './fault-points.js';
-import { MIN_FAULT_MS, type IsUsualRetry } from './recovery.js';
+import { faultsAt, isCallPhase, type FaultPhase, type PointFault } from './fault-points.js';
+import { nameOf, ScenarioRunner, type RunResult, type Visit } from './scenario-runner.js';
 import { onTestTimeout } from './test-timeout.js';
-import type { AppWorld } from './world.js';
 
 /** Options of {@link exploreFaults}. */
 export interface ExploreFaultsOptions {
@@ -52,38 +49,11 @@ export interface FaultCoverage {
     readonly laterVisits: number;
     /** The failures of SQL statements and commits that need the option `sqlFaults` of {@link openTestApp}. */
     readonly sqlFaults: number;
+    /** The runs that did not wait for a long lease or backoff. See the option `waitForRecovery` of `withFaults`. */
+    readonly longRecoveries: number;
   };
 }
 
-/** One occurrence of a fault point in a run. */
-interface Visit extends Pick<FaultPoint, 'label' | 'phase' | 'faults'> {
-  /** How many times the run has reached this point, including this visit. */
-  readonly pass: number;
-  /** Whether no earlier visit of this point followed the same calls, as with the first request of another kind. */
-  readonly isNewPath: boolean;
-}
-
-/** What one run of the scenario has found. */
-interface RunResult {
-  readonly visits: Visit[];
-  wasInjected: boolean;
-  readonly worlds: AppWorld[];
-}
-
-/** The state that one run's test apps share with `exploreFaults`. */
-export interface ExplorationRun {
-  readonly plan: FaultPlan;
-  readonly replay: string;
-  /** Aborts when the test runner has given up on the test. */
-  readonly timedOut: AbortSignal;
-  readonly isUsualRetry: IsUsualRetry;
-  readonly opened: { readonly world: AppWorld; close(): Promise<void> }[];
-}
-
-/** Holds the current run while a scenario's code executes. */
-export const exploration = new AsyncLocalStorage<ExplorationRun>();
-
-const FAULTS = ['crash', 'freeze', 'rejection', 'lost response'] as const;
 const BASE_RUNS = 60;
 
 /**
@@ -96,8 +66,6 @@ const RANKS: Readonly<Record<PointFault, Partial<Record<FaultPhase, number>>>> =
   rejection: { before: 1 },
   'lost response': { after: 1 },
 };
-
-const nameOf = (fault: PointFault, { label, pass }: Visit): string => `${fault} at ${label} #${pass}`;
 
 /**
  * Finds the bugs that one fault can cause. It runs a scenario without faults, records its fault points, and
@@ -122,16 +90,17 @@ export async function exploreFaults(
   signal?.throwIfAborted();
   const timeout = new AbortController();
   onTestTimeout(() => timeout.abort());
+  const runner = new ScenarioRunner(scenario, timeout.signal);
   if (replay !== undefined) {
-    const result = await replayFault(scenario, replay, timeout.signal);
-    if (result.wasInjected) return coverageOf(result, new Set([replay]), 1);
+    const result = await runner.replay(replay);
+    if (result.wasInjected) return coverageOf(result, new Set([replay]), 1, Number(wasCutShort(result)));
     throw new InvalidOptionError(
       'replay',
       replay,
       'a fault at a point that the scenario reaches; leave it out to try all',
     );
   }
-  const first = await runWith(scenario, undefined, timeout.signal, () => false);
+  const first = await runner.runFaultless();
   const { visits } = first;
   if (pointsOf(visits).length === 0) {
     const remedy = 'call openTestApp in it, and start the work of the members inside withFaults';
@@ -140,38 +109,27 @@ export async function exploreFaults(
   const usual = options.maxRuns === undefined ? defaultFaults(visits) : rankFaults(visits).slice(0, options.maxRuns);
   const faults = preferNewPaths(usual, visits);
   const tried = new Set<string>();
+  let longRecoveries = 0;
   for (const fault of faults) {
     signal?.throwIfAborted();
-    if ((await runWith(scenario, fault, timeout.signal, usualRetriesOf(first))).wasInjected) tried.add(fault);
+    const result = await runner.runWith(fault);
+    if (result.wasInjected) tried.add(fault);
+    if (wasCutShort(result)) longRecoveries++;
   }
-  return coverageOf(first, tried, faults.length);
+  return coverageOf(first, tried, faults.length, longRecoveries);
 }
 
-/**
- * Repeats one run of an exploration. Whether that run waited for a long retry depended on the run without faults, so
- * in that case both are repeated.
- */
-async function replayFault(scenario: () => unknown, name: string, timedOut: AbortSignal): Promise<RunResult> {
-  let hasLongRetry = false;
-  const run = runWith(scenario, name, timedOut, (_, delayMs) => {
-    hasLongRetry ||= delayMs > MIN_FAULT_MS;
-    return false;
-  });
-  await run.catch(() => {});
-  if (!hasLongRetry) return run;
-  const faultless = await runWith(scenario, undefined, timedOut, () => false).catch(() => ({ worlds: [] }));
-  return runWith(scenario, name, timedOut, usualRetriesOf(faultless));
-}
-
-const usualRetriesOf =
-  ({ worlds }: Pick<RunResult, 'worlds'>): IsUsualRetry =>
-  (kind) =>
-    worlds.some(({ recovery }) => recovery.pendingRetries.has(kind));
+const wasCutShort = ({ worlds }: RunResult): boolean => worlds.some(({ recovery }) => recovery.wasCutShort);
 
 const pointsOf = (visits: readonly Visit[]): Visit[] =>
   visits.filter((visit) => visit.pass === 1 && faultsAt(visit).length > 0);
 
-function coverageOf({ visits, worlds }: RunResult, tried: ReadonlySet<string>, runs: number): FaultCoverage {
+function coverageOf(
+  { visits, worlds }: RunResult,
+  tried: ReadonlySet<string>,
+  runs: number,
+  longRecoveries: number,
+): FaultCoverage {
   const list = pointsOf(visits).map((point) => {
     const faults = faultsAt(point).filter((fault) => tried.has(nameOf(fault, point)));
     return { point: point.label, faults, isCovered: faults.length === faultsAt(point).length };
@@ -180,7 +138,7 @@ function coverageOf({ visits, worlds }: RunResult, tried: ReadonlySet<string>, r
   const countUntried = (isFirst: boolean): number =>
     rankFaults(visits.filter(({ pass }) => (pass === 1) === isFirst)).filter((fault) => !tried.has(fault)).length;
   const sqlFaults = new Set(worlds.flatMap(({ faultPoints }) => [...faultPoints.untriedSqlFaults])).size;
-  const untried = { firstVisits: countUntried(true), laterVisits: countUntried(false), sqlFaults };
+  const untried = { firstVisits: countUntried(true), laterVisits: countUntried(false), sqlFaults, longRecoveries };
   const hidden = { enumerable: false };
   return Object.defineProperties(
     { points: list.length, covered, runs, list, untried },
@@ -214,45 +172,4 @@ function rankFaults(visits: readonly Visit[], ignoresPass = false): string[] {
     .flatMap((visit) => faultsAt(visit).map((fault) => ({ visit, fault, rank: RANKS[fault][visit.phase]! })))
     .sort((a, b) => (ignoresPass ? 0 : a.visit.pass - b.visit.pass) || a.rank - b.rank)
     .map(({ visit, fault }) => nameOf(fault, visit));
-}
-
-/**
- * Runs the scenario once, with the named fault or with none. `wasInjected` in the result is whether the fault was
- * injected.
- */
-async function runWith(
-  scenario: () => unknown,
-  name: string | undefined,
-  timedOut: AbortSignal,
-  isUsualRetry: IsUsualRetry,
-): Promise<RunResult> {
-  const result: RunResult = { visits: [], wasInjected: false, worlds: [] };
-  const [passes, paths] = [new Map<string, number>(), new Set<string>()];
-  const plan: FaultPlan = (point) => {
-    const path = `${point.label}\n${point.path}`;
-    const { label } = point;
-    const visit = { ...point, pass: (passes.get(label) ?? 0) + 1, isNewPath: !paths.has(path) };
-    paths.add(path);
-    passes.set(label, visit.pass);
-    result.visits.push(visit);
-    const fault = FAULTS.find((candidate) => nameOf(candidate, visit) === name);
-    result.wasInjected ||= fault !== undefined;
-    return fault;
-  };
-  const replay =
-    name === undefined
-      ? 'The scenario fails even without a fault.'
-      : `Replay: exploreFaults(scenario, { replay: ${JSON.stringify(name)} })`;
-  const run: ExplorationRun = { plan, replay, timedOut, isUsualRetry, opened: [] };
-  try {
-    await exploration.run(run, scenario);
-    for (const app of run.opened) await app.close();
-    result.worlds.push(...run.opened.map(({ world }) => world));
-    return result;
-  } catch (error) {
-    for (const app of run.opened) await app.close().catch(() => {}); // the original error is more useful
-    throw run.opened.at(-1)?.world.history.explain(error) ?? error;
-  } finally {
-    if (!timedOut.aborted) exploration.disable(); // after a timeout, the next test may be using it
-  }
 }

@@ -9,7 +9,7 @@ import { openTestClient, SHARED_KEYS } from './apps.js';
 import { prepareDatabase, type DatabaseFixture } from './database/fixture.js';
 import type { DatabaseTestApp, DatabaseTestAppOptions, DatabaseTestProgram } from './database/types.js';
 import { EventFaults } from './event-faults.js';
-import { exploration } from './explore.js';
+import { exploration } from './scenario-runner.js';
 import { simulateGlobals } from './globals.js';
 import { MEMBER_KEYS, SimulatedMember } from './member.js';
 import type { TestApp, TestAppOptions, TestHost, TestProgram } from './test-app.js';

@@ -45,27 +45,41 @@ const kindOf = (source: string, error: unknown): string =>
 /** Whether a retry of this kind is still pending at the end of a run without faults. */
 export type IsUsualRetry = (kind: string, delayMs: number) => boolean;
 
+/** How `exploreFaults` wants one run to wait. */
+export interface RecoverySettings {
+  /** Absent under random faults, which have no run to compare with. */
+  readonly isUsualRetry?: IsUsualRetry;
+  /** The default of the option `waitForRecovery`. */
+  readonly waitForRecovery?: boolean;
+  /** How much longer `withFaults` waits, even without a fault. */
+  readonly extraWaitMs?: number;
+}
+
 export class Recovery {
+  readonly settings: RecoverySettings;
   /** The time by which the app will have taken over or retried all work that faults have interrupted. */
   endsAt = 0;
   /** The total time by which long leases and backoffs have delayed `endsAt`. */
   overtimeMs = 0;
+  /** The largest `overtimeMs` of any call of `withFaults`. */
+  maxOvertimeMs = 0;
+  /** Whether a long lease or backoff was not waited for, because `waitForRecovery` is off. */
+  wasCutShort = false;
   /** The kinds of retries that were still pending when `withFaults` returned. */
   readonly pendingRetries = new Set<string>();
   /** When the last retry of each kind is due. */
   readonly #retryTimes = new Map<string, number>();
   readonly #timeline: Timeline;
-  readonly #isUsualRetry: IsUsualRetry | undefined;
   readonly #indirectRetries = new Map<string, number>();
   /** The process whose call got an injected error, until it schedules a retry or has recovered. */
   #rejected: { readonly owner: SimulatedProcess; readonly at: number; readonly error: Error } | undefined;
   #isActive = false;
+  #waits = false;
   #hasLongLease = false;
 
-  /** @param isUsualRetry - absent under random faults, which have no run to compare with */
-  constructor(timeline: Timeline, isUsualRetry: IsUsualRetry | undefined) {
+  constructor(timeline: Timeline, settings: RecoverySettings = {}) {
     this.#timeline = timeline;
-    this.#isUsualRetry = isUsualRetry;
+    this.settings = settings;
   }
 
   /** Whether skipped time counts against leases, down to their last `UNSKIPPED_MS`. Otherwise they stand still. */
@@ -74,10 +88,11 @@ export class Recovery {
   }
 
   /** Starts or ends the tracking of faults. */
-  reset(isActive: boolean): void {
+  reset(isActive: boolean, waitForRecovery = this.settings.waitForRecovery ?? false): void {
     const now = this.#timeline.clock.now();
     for (const [kind, dueAt] of this.#retryTimes) if (!isActive && dueAt > now) this.pendingRetries.add(kind);
     this.#isActive = isActive;
+    this.#waits = waitForRecovery;
     this.#hasLongLease = false;
     this.#rejected = undefined;
     this.#indirectRetries.clear();
@@ -86,7 +101,7 @@ export class Recovery {
 
   /** How long a process must be frozen or dead, until others have taken over all its leases. */
   takeoverMs(owner: SimulatedProcess): number {
-    return Math.max(MIN_FAULT_MS, ...owner.takeoverTimes.map(withMargin));
+    return Math.max(MIN_FAULT_MS, ...(this.#waits ? owner.takeoverTimes.map(withMargin) : []));
   }
 
   /** Records that a process crashes or freezes. */
@@ -94,7 +109,7 @@ export class Recovery {
     if (!this.#isActive) return;
     this.#extend(MIN_FAULT_MS);
     for (const ms of owner.takeoverTimes) {
-      this.#hasLongLease ||= ms > UNSKIPPED_MS;
+      this.#hasLongLease ||= this.#waits && ms > UNSKIPPED_MS;
       this.#expectWorkIn(ms);
     }
   }
@@ -128,7 +143,7 @@ export class Recovery {
   #isDirectRetry(owner: SimulatedProcess, source: string, delayMs: number, error: unknown): boolean {
     if (this.#rejected?.owner !== owner || this.#timeline.clock.now() >= this.#rejected.at + MIN_FAULT_MS) return false;
     if (error === undefined || causesOf(error).includes(this.#rejected.error)) return true;
-    return !this.#isUsualRetry?.(kindOf(source, error), delayMs);
+    return !this.settings.isUsualRetry?.(kindOf(source, error), delayMs);
   }
 
   /**
@@ -137,9 +152,9 @@ export class Recovery {
    */
   #isIndirectRetry(source: string, delayMs: number, error: unknown): boolean {
     const isUnusual =
-      this.#isUsualRetry === undefined
+      this.settings.isUsualRetry === undefined
         ? error === undefined || causesOf(error).some(mayFollowFault)
-        : !this.#isUsualRetry(kindOf(source, error), delayMs);
+        : !this.settings.isUsualRetry(kindOf(source, error), delayMs);
     if (!isUnusual) return false;
     const count = (this.#indirectRetries.get(source) ?? 0) + 1;
     this.#indirectRetries.set(source, count);
@@ -148,6 +163,7 @@ export class Recovery {
 
   #expectWorkIn(ms: number): void {
     const doneInMs = withMargin(ms);
+    if (!this.#waits) return void (this.wasCutShort ||= doneInMs > MIN_FAULT_MS);
     this.#timeline.preventSkipsBefore(doneInMs, doneInMs - ms + UNSKIPPED_MS);
     this.#extend(doneInMs);
   }
@@ -155,6 +171,7 @@ export class Recovery {
   #extend(ms: number): void {
     const now = this.#timeline.clock.now();
     this.overtimeMs += Math.max(now + ms - Math.max(this.endsAt, now + MIN_FAULT_MS), 0);
+    this.maxOvertimeMs = Math.max(this.maxOvertimeMs, this.overtimeMs);
     this.endsAt = Math.max(this.endsAt, now + ms);
   }
 }

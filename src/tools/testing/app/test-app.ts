@@ -53,6 +53,13 @@ export interface AppFaultOptions extends Pick<FaultOptions, 'definitionFor'> {
    * a long lease or backoff after a fault. @defaultValue 30 minutes
    */
   readonly timeoutMs?: number;
+  /**
+   * Whether a freeze outlasts the process's leases, and `withFaults` waits for the takeovers and retries that a fault
+   * causes. Delayed jobs and schedules run meanwhile. Without it, a freeze lasts 25 s.
+   *
+   * @defaultValue `false`; within {@link exploreFaults} `true`, unless the wait alone makes the scenario fail
+   */
+  readonly waitForRecovery?: boolean;
 }
 
 /** An application in several simulated processes. Made by {@link openTestApp}. */
@@ -90,7 +97,8 @@ export interface TestApp<State extends AnyState = AnyState, Result = unknown>
   /**
    * Runs a workload while seeded faults crash, stop, freeze and partition members. Crashes and freezes also strike
    * inside handlers, steps and locks, and continue after the workload until the app is idle, for at most two minutes.
-   * It waits for the takeovers and retries that they cause, and repairs the cluster. Within {@link exploreFaults}, it causes only the one fault of that run.
+   * Then it repairs the cluster. Within {@link exploreFaults}, it causes only the one fault of that run. See also the
+   * option `waitForRecovery`.
    *
    * @throws the first failure of the workload or of a process, with the seed and the last events in its message
    */

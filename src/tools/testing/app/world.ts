@@ -13,7 +13,7 @@ import type { App } from '../../../services/app/app.js';
 import type { Settings } from '../state/options.js';
 import { World } from '../state/world.js';
 import type { SharedSession } from './database/session.js';
-import type { ExplorationRun } from './explore.js';
+import type { ExplorationRun } from './scenario-runner.js';
 import { FaultPoints } from './fault-points.js';
 import { History } from './history.js';
 import { processes, SimulatedProcess } from './process.js';
@@ -48,9 +48,9 @@ export class AppWorld extends World {
   #released = deferred();
   #hasWarned = false;
 
-  constructor(settings: Settings, { replay, isUsualRetry }: Partial<ExplorationRun> = {}) {
+  constructor(settings: Settings, { replay, recovery }: Partial<ExplorationRun> = {}) {
     super(settings, true);
-    this.recovery = new Recovery(this.timeline, isUsualRetry);
+    this.recovery = new Recovery(this.timeline, recovery);
     this.timeline.onSkip = (ms) => this.liveProcesses.forEach((simProcess) => simProcess.onSkip(ms));
     this.history = new History(settings.seed, this.timeline.clock, this.faultPoints, replay);
     this.test = new SimulatedProcess('the test', this, this.random('test'));

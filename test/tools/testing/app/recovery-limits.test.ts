@@ -4,6 +4,7 @@ import { exploreFaults, fake, openTestApp, type DatabaseTestApp } from 'quorate/
 import { RetryLaterError } from 'quorate/jobs';
 import { BranchFence, HalfMessages, Outbox } from 'quorate/transaction';
 import { describe, expect, it } from 'vitest';
+import { catchWarnings } from '../../../support/warnings.js';
 
 const HOUR = 3_600_000;
 const database = new Sqlite(':memory:');
@@ -12,7 +13,11 @@ type App = Pick<ReturnType<DatabaseTestApp['client']>, 'jobs' | 'database'>;
 type Send = () => Promise<void>;
 
 /** Runs a job of the queue `q` under faults, and expects that a job delayed by ten minutes has not run. */
-async function expectShortWait(start: (app: App, send: Send) => unknown, seed = 1) {
+async function expectShortWait(
+  start: (app: App, send: Send) => unknown,
+  seed = 1,
+  options: object = { waitForRecovery: true },
+) {
   const send = fake('send', async () => {});
   let hasReminded = false;
   await using world = await openTestApp({ database, seed, onError() {} }, async (app) => {
@@ -21,7 +26,7 @@ async function expectShortWait(start: (app: App, send: Send) => unknown, seed = 
   });
   const { jobs } = world.client();
   await jobs.queue('reminders').add(1, { delayMs: HOUR / 6 });
-  await world.withFaults(() => jobs.queue('q').add(1));
+  await world.withFaults(() => jobs.queue('q').add(1), options);
   expect(hasReminded).toBe(false);
 }
 
@@ -102,7 +107,9 @@ it('after a crash, `withFaults` waits for the retry of a job that timed out', as
       if ((attempts = attempt) === 1) throw new DOMException('too slow', 'TimeoutError');
     }),
   );
-  await world.withFaults(() => world.crash('c').then(() => world.client().jobs.queue('q').add(1)));
+  await world.withFaults(() => world.crash('c').then(() => world.client().jobs.queue('q').add(1)), {
+    waitForRecovery: true,
+  });
   expect(attempts).toBeGreaterThan(1);
 });
 
@@ -132,4 +139,25 @@ it('no fault is injected in a recovery that lasts beyond two minutes after the w
     await world.withFaults(() => world.crash('a'));
   }
   await expect(exploreFaults(scenario)).rejects.toThrow('reached no fault point');
+});
+
+describe('a scenario that expects a delayed job not to have run', () => {
+  const start = (app: App, send: Send) => app.jobs.queue('q').work(() => send(), { ttlMs: HOUR });
+
+  it('passes `exploreFaults` with a warning, and the long recoveries count as untried', async () => {
+    const warnings = catchWarnings();
+    const { points, covered, untried } = await exploreFaults(() => expectShortWait(start, 1, {}));
+    expect(covered).toBe(points);
+    expect(untried!.longRecoveries).toBeGreaterThan(0);
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('long leases and backoffs are not tested') }]);
+  });
+
+  it('fails with `waitForRecovery`', async () => {
+    catchWarnings();
+    await expect(replay('crash', start)).rejects.toThrow('expected true to be false');
+  });
+
+  it('passes under random faults', async () => {
+    for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) await expectShortWait(start, seed, {});
+  });
 });

@@ -80,7 +80,7 @@ describe.each(['crash', 'rejection'])('after a %s, with a lease and a backoff of
       });
       const client = world.client();
       await client.jobs.queue('later').add(1, { delayMs: 3 * HOUR });
-      await world.withFaults(() => part.add(client));
+      await world.withFaults(() => part.add(client), { waitForRecovery: true });
       expect(done).toEqual(['sent']);
     }
     await exploreFaults(scenario, { replay: `${fault} at ${part.code}: before send #1` });
@@ -143,7 +143,7 @@ it('`withFaults` waits neither for an unused lease, nor for a retry that is also
         .client()
         .jobs.queue('later')
         .add(1, { delayMs: HOUR / 4 });
-      await world.withFaults(() => world.client().jobs.queue('q').add(1));
+      await world.withFaults(() => world.client().jobs.queue('q').add(1), { waitForRecovery: true });
       expect(attempts).toBeLessThanOrEqual(2);
     },
     { maxRuns: 4 },
@@ -201,7 +201,9 @@ it('random faults with long leases repeat with the seed', async () => {
       (app) => app.jobs.queue('q', backoff).work(({ input }) => send(input), { ttlMs: HOUR }),
       options,
     );
-    await world.withFaults(() => Promise.all([1, 2, 3].map((input) => world.client().jobs.queue('q').add(input))));
+    await world.withFaults(() => Promise.all([1, 2, 3].map((input) => world.client().jobs.queue('q').add(input))), {
+      waitForRecovery: true,
+    });
     expect(sent.size).toBe(3);
     return world.trace;
   }

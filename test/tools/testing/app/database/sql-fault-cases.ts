@@ -97,7 +97,7 @@ export function sqlFaultCases(database: DatabaseTestAppOptions['database']): voi
   it('without `sqlFaults`, the result counts the failures that were not tried', async () => {
     const result = await exploreFaults(() => send([insert('tea'), 'SELECT id FROM orders'], false), { maxRuns: 1 });
     expect(result).toEqual({ points: 5, covered: 0, runs: 1 });
-    expect(result.untried).toEqual({ firstVisits: 9, laterVisits: 0, sqlFaults: 3 });
+    expect(result.untried).toEqual({ firstVisits: 9, laterVisits: 0, sqlFaults: 3, longRecoveries: 0 });
   });
 
   it('a failure names the line that awaits a query builder', async () => {
