@@ -100,7 +100,8 @@ export class Coordinator implements AsyncDisposable {
   constructor(options: CoordinatorOptions) {
     const settings = checkCoordinatorOptions(options);
     this.#calls = new StoreCalls(settings.clock, 'the coordinator');
-    this.#options = { ...settings, abandoned: this.#calls.abandoned };
+    // A spread would give each coordinator's settings a new hidden class, and so deoptimize the code that reads them.
+    this.#options = Object.assign(settings, { abandoned: this.#calls.abandoned });
     const { store, transactions, maxWaiting, clock, random } = this.#options;
     this.#sender = new EventSender(this.#options);
     this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.flushAndStopIfAborted());
