@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -48,4 +49,18 @@ it("a request's signal still aborts on client disconnect after garbage collectio
   const aborted = once(await began.promise, 'abort');
   await response.body!.cancel();
   await aborted;
+});
+
+it('keeps a connection with `Connection: close` open after an early response, until the upload has arrived', async () => {
+  const listener = fetchListener(() => new Response('too large', { status: 413 }));
+  const served = deferred<ServerResponse>();
+  const url = await serveListener((incoming, outgoing) => {
+    served.resolve(outgoing);
+    listener(incoming, outgoing);
+  });
+  const client = send(url, 'POST / HTTP/1.0\r\nHost: a\r\nConnection: close\r\nContent-Length: 4\r\n\r\nab');
+  expect(String(await once(client, 'data'))).toMatch(/^HTTP\/1.1 413/);
+  expect((await served.promise).writableEnded).toBe(false);
+  client.resume().write('cd');
+  await once(client, 'end');
 });

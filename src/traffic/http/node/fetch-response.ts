@@ -71,7 +71,8 @@ async function sendBody(
 async function sendWhole(response: Response, body: Uint8Array | string, exchange: ResponseContext): Promise<void> {
   const { incoming, outgoing, upload } = exchange;
   const hasBody = incoming.method !== 'HEAD' && response.status !== 204 && response.status !== 304;
-  const mustClose = upload.mayBeTooLong && incoming.httpVersionMajor === 1;
+  const isLastOnConnection = !outgoing.shouldKeepAlive && !incoming.complete;
+  const mustClose = (upload.mayBeTooLong || isLastOnConnection) && incoming.httpVersionMajor === 1;
   writeHead(response, exchange, {
     ...(hasBody && { 'content-length': Buffer.byteLength(body) }),
     ...(mustClose && { connection: 'close' }),
@@ -82,7 +83,7 @@ async function sendWhole(response: Response, body: Uint8Array | string, exchange
   outgoing.flushHeaders();
   if (body.length > 0) outgoing.write(body);
   outgoing.flush?.();
-  await upload.drain();
+  await upload.drain(true);
   exchange.isEnded = true;
   outgoing.end();
 }

@@ -60,8 +60,10 @@ export class Upload {
   /**
    * Drains the body after the response is written. Resolves with `false` if it is too long, and the connection must
    * then be closed.
+   *
+   * @param willClose - whether the connection is closed anyway, so that the body gets only {@link LINGER_MS}
    */
-  async drain(): Promise<boolean> {
+  async drain(willClose = false): Promise<boolean> {
     const incoming = this.#incoming;
     const { socket } = incoming;
     this.#isDraining = true;
@@ -78,7 +80,7 @@ export class Upload {
     });
     incoming.once('end', end);
     socket.once('close', end); // after the response, the request no longer gets `close`
-    if (!this.mayBeTooLong) await tooLong.promise;
+    if (!this.mayBeTooLong && !willClose) await tooLong.promise;
     const hasEnded = await waitAtMost({ clock: systemClock, timeoutMs: LINGER_MS }, ended.promise);
     socket.off('close', end);
     this.#fail('the response was sent, and the rest of the request body did not arrive in time');
