@@ -13,8 +13,7 @@ import { leaseLost, type Job } from './run.js';
 /** Options of {@link Queue.cancel} and {@link Queue.remove}. */
 export interface ChangeJobsOptions extends CallOptions {
   /**
-   * The `query` of your own transaction, on an SQL engine. The jobs change when it commits, and stay locked until it
-   * ends.
+   * Runs the call in your SQL transaction. The change takes effect at the commit. The transaction locks the jobs.
    *
    * @defaultValue none
    */
@@ -23,7 +22,7 @@ export interface ChangeJobsOptions extends CallOptions {
 
 /** Options of {@link Queue.complete}. */
 export interface CompleteJobOptions<Result = unknown> extends CallOptions {
-  /** The `query` of your own transaction. The job is done when it commits, and keeps running after a rollback. */
+  /** Runs the call in your SQL transaction. The commit completes the job; a rollback leaves it running. */
   readonly query: DriverQuery;
   /** The job's result, which is stored instead of the handler's return value. @defaultValue none */
   readonly result?: Result;
