@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { SingleBar } from 'cli-progress';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
+import { chooseBuilds, DEFAULT_BUILDS, isBuildName } from '../bench/compare/builds.js';
 import { DEFAULTS, runSuite, SAME_BUILD, type Report, type Result, type Suite } from '../bench/harness.js';
 import { median } from '../bench/statistics.js';
 import { installBenchPackages } from './bench-packages.js';
@@ -12,6 +13,7 @@ interface Flags {
   readonly warmUp?: number;
   readonly blocks?: number;
   readonly only?: readonly string[];
+  readonly against?: readonly string[] | false;
   readonly json: boolean;
 }
 
@@ -29,6 +31,7 @@ const suites = readdirSync(new URL('../bench/suites/', import.meta.url))
 async function main(): Promise<void> {
   const { suite, flags } = parseArguments();
   installBenchPackages();
+  chooseBuilds(flags.against === false ? [] : (flags.against ?? DEFAULT_BUILDS));
   const file = new URL(`../bench/suites/${suite}.ts`, import.meta.url);
   process.env['NODE_ENV'] = 'production'; // otherwise replicated commands run twice, as a check
   const { default: makeCases, report = table, defaults = DEFAULTS } = (await import(file.href)) as SuiteModule;
@@ -66,6 +69,12 @@ function parseArguments(): { suite: string; flags: Flags } {
       atLeast(1),
     )
     .option('--only <text...>', 'only the cases whose name contains one of these texts')
+    .option(
+      '--against <builds...>',
+      `same, the commit of a release, or the folder of a built package (default: ${DEFAULT_BUILDS.join(' ')})`,
+      addBuild,
+    )
+    .option('--no-against', 'measure no other build of quorate')
     .option('--json', 'one JSON object a line', false)
     .exitOverride();
   try {
@@ -75,6 +84,11 @@ function parseArguments(): { suite: string; flags: Flags } {
     throw error;
   }
   return { suite: command.processedArgs[0] as string, flags: command.opts<Flags & Record<string, unknown>>() };
+}
+
+function addBuild(name: string, names: readonly string[] = []): string[] {
+  if (isBuildName(name)) return [...names, name];
+  throw new InvalidArgumentError('It must be "same", the commit of a release, or a folder with a dist folder.');
 }
 
 function atLeast(min: number): (text: string) => number {

@@ -1,4 +1,4 @@
-import { fork } from 'node:child_process';
+import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { ClientLoadResult, Run, ToClient } from './client.js';
@@ -7,10 +7,14 @@ type Answer = ClientLoadResult | { readonly error: string };
 
 /** Controls the `client.ts` process, which runs all clients of a cluster and exits when its parent does. */
 export class Clients {
-  readonly #process = fork(fileURLToPath(new URL('./client.ts', import.meta.url)), {
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-  });
-  readonly #ended = once(this.#process, 'exit');
+  readonly #process: ChildProcess;
+  readonly #ended: Promise<unknown>;
+
+  constructor(execArgv = process.execArgv) {
+    const program = fileURLToPath(new URL('./client.ts', import.meta.url));
+    this.#process = fork(program, { execArgv, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+    this.#ended = once(this.#process, 'exit');
+  }
 
   /** Performs one run, and resolves with its results or its error. */
   async run(run: Run): Promise<Answer> {

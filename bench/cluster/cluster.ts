@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { NodeId } from 'quorate/core';
+import { CURRENT_BUILD, type Build } from '../compare/builds.js';
 import type { ClientLoadResult, LoadResult, Run } from './client.js';
 import { Clients } from './clients.js';
 import { direct, type Route } from './route.js';
@@ -35,19 +36,22 @@ export class Cluster {
   readonly #addresses: Record<NodeId, string> = {};
   /** The addresses at which the servers reach each other. */
   readonly #members: Record<NodeId, string> = {};
-  readonly #clients = new Clients();
+  readonly #execArgv: string[];
+  readonly #clients: Clients;
   readonly #leaderKnown: Promise<void>;
   #resolveLeaderKnown!: () => void;
   #leader: NodeId | null = null;
 
-  private constructor(options: ServerOptions) {
+  private constructor(options: ServerOptions, { flags }: Build) {
+    this.#execArgv = [...process.execArgv, ...flags]; // includes this process's TypeScript loader
+    this.#clients = new Clients(this.#execArgv);
     this.#options = options;
     this.#leaderKnown = new Promise((resolve) => (this.#resolveLeaderKnown = resolve));
   }
 
   /** Starts all servers, with journals in a new folder, and waits for a leader. */
-  static async start(size = 3, options: ServerOptions = {}, route: Route = direct): Promise<Cluster> {
-    const cluster = new Cluster(options);
+  static async start(size = 3, options: ServerOptions = {}, route: Route = direct, build = CURRENT_BUILD): Promise<Cluster> {
+    const cluster = new Cluster(options, build);
     const ids = Array.from({ length: size }, (_, i) => String.fromCharCode(97 + i));
     await Promise.all(ids.map((id) => cluster.#listen(id)));
     for (const id of ids) cluster.#members[id] = await route(cluster.#addresses[id]!);
@@ -177,8 +181,8 @@ export class Cluster {
   }
 
   async #listen(id: NodeId): Promise<void> {
-    // `fork` passes on this process's TypeScript loader. The server exits when this process does.
-    const server = fork(SERVER, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+    // The server exits when this process does.
+    const server = fork(SERVER, { execArgv: this.#execArgv, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
     this.#servers.set(id, server);
     const listening = once(server, 'message') as Promise<[FromServer & { type: 'listening' }]>;
     const address = this.#addresses[id] ?? null;

@@ -1,9 +1,6 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
-import { LATEST } from '../../test/compat/released/lib/releases.mjs';
 import { Child } from '../child.js';
-import { SAME_BUILD, type MeasuredCase, type Sample } from '../harness.js';
+import type { MeasuredCase, Sample } from '../harness.js';
+import { CURRENT_BUILD, otherBuilds } from './builds.js';
 import type { Question } from './subject.js';
 
 /** Many short rounds cancel out drift in machine speed better than a few long rounds. */
@@ -62,27 +59,9 @@ export class Contender<Setup extends string> {
   }
 }
 
-/** The current build, a second copy of it that shows the noise, and the last release. */
+/** A contender for the current build, and one for each build that it is compared with. */
 export function builds<Setup extends string>(program: URL, setup: Setup): Contender<Setup>[] {
-  const manifest = unpackRelease();
-  const { version } = JSON.parse(readFileSync(manifest, 'utf8')) as { version: string };
-  const hook = new URL(`release.js?folder=${encodeURIComponent(new URL('.', manifest).href)}`, import.meta.url);
-  return [
-    new Contender(program, setup),
-    new Contender(program, setup, SAME_BUILD),
-    new Contender(program, setup, `quorate@${version}`, ['--import', hook.href]),
-  ];
-}
-
-/** Unpacks the last release under `node_modules`, where it resolves the same dependencies as the current build. */
-function unpackRelease(): URL {
-  const folder = new URL(`../../node_modules/.cache/quorate-${LATEST}/`, import.meta.url);
-  const manifest = new URL('package/package.json', folder);
-  if (existsSync(manifest)) return manifest;
-  const tarball = new URL(`../../test/compat/released/releases/${LATEST}/package.tgz`, import.meta.url);
-  mkdirSync(folder, { recursive: true });
-  execFileSync('tar', ['-xzf', fileURLToPath(tarball)], { cwd: folder });
-  return manifest;
+  return [CURRENT_BUILD, ...otherBuilds()].map(({ peer, flags }) => new Contender(program, setup, peer, flags));
 }
 
 /** Returns one case for each combination of workload and contender. */

@@ -2,14 +2,12 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import { Scratch } from '../cluster/scratch.js';
+import { CURRENT_BUILD } from '../compare/builds.js';
 import { findLeader, startEtcdMembers } from '../peers/etcd-load/run.js';
 import { freePorts } from '../ports.js';
 import { cpuSecondsOf } from '../cpu-time.js';
 import type { Server } from '../rpc/pair.js';
-
-const QUORATE = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 
 /** Starts a three-member etcd cluster. */
 export async function startEtcd(): Promise<Server> {
@@ -19,7 +17,7 @@ export async function startEtcd(): Promise<Server> {
 }
 
 /** Starts three processes of `quorate cluster start --etcd-port`. */
-export async function startStore(): Promise<Server> {
+export async function startStore({ folder } = CURRENT_BUILD): Promise<Server> {
   const [scratch, ports, ids] = [new Scratch('quorate'), await freePorts(6), ['a', 'b', 'c']];
   const memberArgs = ids.flatMap((id, i) => ['--member', `${id}=127.0.0.1:${ports[i]}`]);
   const members = ids.map((id, i) => {
@@ -32,7 +30,7 @@ export async function startStore(): Promise<Server> {
       `${ports[3 + i]}`,
       '--json',
     ];
-    const args = [QUORATE, 'cluster', 'start', ...nodeArgs, ...memberArgs];
+    const args = [join(folder, 'dist/cli/main.js'), 'cluster', 'start', ...nodeArgs, ...memberArgs];
     return spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   });
   for (const member of members) scratch.watch(member);

@@ -1,4 +1,5 @@
 import { Child } from '../child.js';
+import { CURRENT_BUILD } from '../compare/builds.js';
 import type { RpcLoadResult, ContenderName, Question } from './subject.js';
 
 const program = new URL('./subject.ts', import.meta.url);
@@ -12,8 +13,8 @@ export interface Server {
 }
 
 /** Runs a contender's server in a child process, which starts on first use. */
-export function serverOf(name: ContenderName): Server {
-  const child = new Child<Question, string | number>(program);
+export function serverOf(name: ContenderName, { flags } = CURRENT_BUILD): Server {
+  const child = new Child<Question, string | number>(program, flags);
   let address: Promise<string> | undefined;
   return {
     address: () => (address ??= child.ask({ serve: name }) as Promise<string>),
@@ -29,14 +30,15 @@ export function serverOf(name: ContenderName): Server {
 export class Pair {
   readonly #name: ContenderName;
   readonly #server: Server;
-  readonly #client = new Child<Question, RpcLoadResult | number>(program);
+  readonly #client: Child<Question, RpcLoadResult | number>;
   #isWarm = false;
   /** CPU nanoseconds per call during the last load. */
   costNs = { client: 0, server: 0 };
   p99Ms = 0;
 
   /** @param name - the contender that provides the client */
-  constructor(name: ContenderName, server = serverOf(name)) {
+  constructor(name: ContenderName, server = serverOf(name), { flags } = CURRENT_BUILD) {
+    this.#client = new Child(program, flags);
     this.#name = name;
     this.#server = server;
   }

@@ -1,3 +1,4 @@
+import { CURRENT_BUILD, otherBuilds } from '../compare/builds.js';
 import { startEtcd, startStore } from '../grpc/stores.js';
 import type { Case, Suite } from '../harness.js';
 import { peer } from '../peers.js';
@@ -15,6 +16,9 @@ const suite: Suite = async () => {
   const grpcJs = peer('@grpc/grpc-js');
   const etcd = await etcdName().catch(() => void process.stderr.write('without etcd (install etcd-server for it)\n'));
   const puts = 'puts through etcd3 on three members';
+  const stores: Case[] = [];
+  for (const build of [CURRENT_BUILD, ...otherBuilds()])
+    stores.push(...casesOf(puts, 'server', new Pair('etcd3', await startStore(build)), build.peer));
   return [
     ...casesOf('server, called by grpc-js', 'server', new Pair('grpcJs', serverOf('ours'))),
     ...casesOf('server, called by grpc-js', 'server', new Pair('grpcJs'), grpcJs),
@@ -26,7 +30,7 @@ const suite: Suite = async () => {
     ...casesOf('server, 7 kB each way', 'server', new Pair('page', serverOf('grpcJs')), grpcJs),
     ...casesOf('server, an OTLP batch', 'server', new Pair('batch', serverOf('ours'))),
     ...casesOf('server, an OTLP batch', 'server', new Pair('batch', serverOf('grpcJs')), grpcJs),
-    ...casesOf(puts, 'server', new Pair('etcd3', await startStore())),
+    ...stores,
     ...(etcd === undefined ? [] : casesOf(puts, 'server', new Pair('etcd3', await startEtcd()), etcd)),
   ];
 };

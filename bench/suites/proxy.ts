@@ -1,4 +1,5 @@
 import { Child } from '../child.js';
+import { otherBuilds } from '../compare/builds.js';
 import type { Case, Suite } from '../harness.js';
 import { peer } from '../peers.js';
 import type { Question } from '../proxy/fetching.js';
@@ -97,6 +98,8 @@ const suite: Suite = async () => {
   const cases: Case[] = [];
   for (const kind of NODE_PROXIES)
     cases.push(...proxyCases(await startNode(kind, url), kind === 'quorate' ? undefined : peer(kind)));
+  for (const build of otherBuilds())
+    cases.push(...proxyCases(await startNode('quorate', url, [...build.flags]), build.peer));
   cases.push(...proxyCases(await startNode('quorate', url, [SMALL_HEAP]), undefined, `proxy with ${SMALL_HEAP}`));
   cases.push(...proxyCases(await startNode('copying', url), `node:http@${process.versions.node}, nothing checked`));
   cases.push(...proxyCases(await startNode('node:http'), `node:http@${process.versions.node}, no proxy`));

@@ -1,7 +1,9 @@
 import type { Suite } from '../harness.js';
 import { Etcd } from '../peers/etcd-load/run.js';
-import { sideBySide } from '../cluster/cases.js';
+import { sideBySide, type Subject } from '../cluster/cases.js';
 import { Cluster } from '../cluster/cluster.js';
+import { direct } from '../cluster/route.js';
+import { CURRENT_BUILD, otherBuilds } from '../compare/builds.js';
 
 /*
  * A cluster as users run it: three processes with default options, TCP, journals with fsync on a real disk. A fourth
@@ -10,9 +12,12 @@ import { Cluster } from '../cluster/cluster.js';
  */
 
 const suite: Suite = async () => {
-  const cluster = await Cluster.start();
+  const contenders: [string | null, Subject][] = [];
+  for (const build of [CURRENT_BUILD, ...otherBuilds()])
+    contenders.push([build.peer ?? null, await Cluster.start(3, {}, direct, build)]);
   const etcd = await Etcd.start();
-  return sideBySide([[null, cluster], ...(etcd === null ? [] : [[etcd.name, etcd] as const])]);
+  if (etcd !== null) contenders.push([etcd.name, etcd]);
+  return sideBySide(contenders);
 };
 
 export default suite;

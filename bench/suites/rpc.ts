@@ -1,6 +1,7 @@
+import { otherBuilds } from '../compare/builds.js';
 import type { Case, Suite } from '../harness.js';
 import { peer } from '../peers.js';
-import { Pair } from '../rpc/pair.js';
+import { Pair, serverOf } from '../rpc/pair.js';
 import type { ContenderName } from '../rpc/subject.js';
 
 /** CPU nanoseconds per call in both processes during the last load. */
@@ -22,6 +23,8 @@ const suite: Suite = () => {
     const by = peers[name];
     return { pair: new Pair(name), by: by === undefined ? {} : { peer: by } };
   });
+  for (const build of otherBuilds())
+    pairs.push({ pair: new Pair('typed', serverOf('typed', build), build), by: { peer: build.peer! } });
   const cases = [1, 64, 1000].flatMap((calls) =>
     pairs.flatMap(({ pair, by }): Case[] => [
       {
