@@ -16,14 +16,22 @@ interface Row {
   readonly needs?: Parameters<typeof isInstalled>[0];
   readonly start: () => Promise<engines.MeteredEngine>;
   readonly hasSnapshots?: true;
+  /** One each for the add, the claim and the completion. PostgreSQL adds a NOTIFY, which jobs may share. */
+  readonly requestsPerJob?: number;
 }
 
 const ROWS: readonly Row[] = [
-  { name: 'PostgreSQL', needs: 'postgres', start: () => engines.postgres('sql'), hasSnapshots: true },
+  {
+    name: 'PostgreSQL',
+    needs: 'postgres',
+    start: () => engines.postgres('sql'),
+    hasSnapshots: true,
+    requestsPerJob: 4,
+  },
   { name: 'PostgreSQL behind PgBouncer', needs: 'postgres', start: () => engines.postgres('pooler') },
   { name: 'MariaDB', needs: 'mariadb', start: engines.mariadb, hasSnapshots: true },
   { name: 'SQLite', start: engines.sqlite },
-  { name: 'Redis', needs: 'redis', start: engines.redis },
+  { name: 'Redis', needs: 'redis', start: engines.redis, requestsPerJob: 3 },
   { name: 'the embedded engine', start: engines.embedded },
 ];
 
@@ -80,6 +88,13 @@ for (const row of ROWS)
         expect.soft(growthOf(first, isExempt ? { ...later, reads: 0 } : later), name).toEqual([]);
       }
     }
+
+    it.runIf(row.requestsPerJob)('adds, claims and completes a lone job with one request each', async () => {
+      const jobs = await open();
+      const queue = jobs.queue('lone', KEEP_ALL);
+      const { requests } = await costOfOne(engine.meter, () => runOneJob(jobs, queue));
+      expect(requests).toBeLessThanOrEqual(row.requestsPerJob!);
+    });
 
     it('runs a job at the same cost after a history, with much kept, and after refused calls', async () => {
       await expectSteadyCost('history', {

@@ -60,8 +60,9 @@ export class NumberMap<Value extends object> {
 
   /** All values as of this call, in the order of their keys. */
   values(): Value[] {
-    const slots = Array.from(this.#keys.keys()).filter((slot) => this.#values[slot] !== undefined);
-    return slots.sort((a, b) => this.#keys[a]! - this.#keys[b]!).map((slot) => this.#values[slot]!);
+    const [keys, values, slots] = [this.#keys, this.#values, [] as number[]];
+    for (let slot = 0; slot < values.length; slot++) if (values[slot] !== undefined) slots.push(slot);
+    return slots.sort((a, b) => keys[a]! - keys[b]!).map((slot) => values[slot]!);
   }
 
   #findSlot(key: number): number {

@@ -18,6 +18,7 @@ export {
   forwardLastError,
   linkAbortToBody,
   linkAbort,
+  longLivedController,
   recordLastError,
   onAbort,
   withAnySignal,

@@ -46,6 +46,16 @@ export function onAbort(signal: AbortSignal, listener: () => void): () => void {
   };
 }
 
+/**
+ * Creates a controller whose signal many calls watch, one after another. Its event listener stays attached, so that a
+ * lone call does not add and remove it.
+ */
+export function longLivedController(): AbortController {
+  const controller = new AbortController();
+  onAbort(controller.signal, () => {});
+  return controller;
+}
+
 function dispatchAbort(this: AbortSignal): void {
   const callbacks = listeners.get(this)!;
   for (const listener of callbacks) listener();

@@ -227,9 +227,10 @@ export class Driver<Message, Command, Output, Write, State> {
 
   /** Sends the held messages and delivers the held outputs whose writes are now durable. */
   #releaseHeld(): void {
-    const mustWait = (effect: { readonly after: number }): boolean => effect.after > this.#durableCount;
     const messages = this.#heldMessages;
     const outputs = this.#heldOutputs;
+    if (messages.length + outputs.length === 0) return;
+    const mustWait = (effect: { readonly after: number }): boolean => effect.after > this.#durableCount;
     this.#heldMessages = messages.filter(mustWait);
     this.#heldOutputs = outputs.filter(mustWait);
     for (const outgoing of messages) if (!mustWait(outgoing)) this.#send(outgoing);

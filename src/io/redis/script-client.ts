@@ -56,7 +56,6 @@ export class ScriptClient {
   /** @param keys - the Redis keys that each call passes. The first key is also the name of the channel. */
   constructor(Redis: RedisClient, settings: ScriptSettings, lua: string, keys: readonly string[]) {
     const { clock, callTimeoutMs } = settings;
-    const notify = (message: string | null): void => this.#listeners.forEach((listener) => listener(message));
     this.#clock = clock;
     this.#timeout = new AdaptiveTimeout(clock, callTimeoutMs);
     this.#calls = new EngineCalls({ engine: 'Redis', clock, timeoutMs: callTimeoutMs });
@@ -65,8 +64,8 @@ export class ScriptClient {
       lua,
       keys,
       letsProcessExit: true,
-      onHint: notify,
-      onGap: () => notify(null),
+      onHint: (message) => this.notifyListeners(message),
+      onGap: () => this.notifyListeners(null),
     });
   }
 
@@ -113,6 +112,11 @@ export class ScriptClient {
     inMicrotask(() => this.#listeners.has(listener) && listener(null));
     if (!this.#isListening) void this.#keepListening();
     return () => void this.#listeners.delete(listener);
+  }
+
+  /** Passes a message to the listeners of this client only. */
+  notifyListeners(message: string | null): void {
+    for (const listener of this.#listeners) listener(message);
   }
 
   close(): void {

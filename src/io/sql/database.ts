@@ -66,6 +66,7 @@ const BEGIN_TIMEOUT_MS = 150_000;
 
 /** The options that all databases share. */
 export const SHARED_OPTION_KEYS = 'maxRetries clock random';
+const OPTION_KEYS = `dialect connect ${SHARED_OPTION_KEYS}` as const;
 
 /** How a transaction begins and ends. */
 export interface TransactionBounds {
@@ -145,7 +146,7 @@ export class Database {
   /** @throws InvalidOptionError */
   constructor(options: DatabaseOptions) {
     const { dialect, connect, maxRetries = 10, clock, random = systemRandom } = checkOptions('options', options);
-    checkOptionKeys('Database', options, `dialect connect ${SHARED_OPTION_KEYS}`);
+    checkOptionKeys('Database', options, OPTION_KEYS);
     if (!DIALECTS.includes(dialect)) throw new InvalidOptionError('dialect', dialect, 'postgres, mysql or sqlite');
     this.dialect = dialect;
     this.#connect = checkFunction('connect', connect);

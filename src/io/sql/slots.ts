@@ -1,3 +1,4 @@
+import type { Cancel } from '../../base/core/clock.js';
 import { systemRandomId } from '../../base/core/system.js';
 import { deferred, onAbort } from '../../base/waiting/index.js';
 
@@ -40,9 +41,10 @@ export class Slots {
       queue.delete(admit);
       reject(signal?.reason);
     };
-    const unwatch = signal && onAbort(signal, leave);
+    let unwatch: Cancel | undefined;
     queue.add(admit);
     this.#admitAll();
+    if (signal && queue.has(admit)) unwatch = onAbort(signal, leave);
     return promise;
   }
 

@@ -83,7 +83,7 @@ export class CommitNotices<Message> {
     }
     if (this.#delayedNotices.size === 0) {
       this.#delayedSince = now;
-      soon(clock, this.#flushIfClockPaused);
+      if (clock.now() === now) soon(clock, this.#flushIfClockPaused);
     }
     this.#delayedNotices.set(to, message);
     this.#cancelTimer ??= clock.after(MAX_DELAY_MS, this.#onTimer);

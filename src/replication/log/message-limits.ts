@@ -77,7 +77,7 @@ export class MessageLimits {
    * that a quorum of members has rejected as too large.
    */
   largestCommand(): number {
-    const members = idsOf(this.#node.currentMembers());
+    const members = this.#node.currentMembers().map(({ id }) => id);
     const declared = maxPayloadBytes(this.#node.channel, members);
     if (this.#refusals.size === 0) return declared;
     this.forgetOldRefusals();

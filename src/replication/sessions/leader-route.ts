@@ -11,7 +11,7 @@ import { listMembers } from '../../base/core/members.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkList, checkOptionKeys } from '../../base/core/options.js';
 import { systemClock } from '../../base/core/system.js';
-import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
+import { longLivedController, unlessAborted, withAnySignal } from '../../base/waiting/index.js';
 import { dialRecord } from '../../io/driver/member-addresses.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { RequestHooks } from '../../io/requests/late-requests.js';
@@ -417,7 +417,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
 
   #signalFor(id: NodeId, kind: RequestKind = 'query'): AbortSignal {
     if (!this.#requestControllers.has(id))
-      this.#requestControllers.set(id, { command: new AbortController(), query: new AbortController() });
+      this.#requestControllers.set(id, { command: longLivedController(), query: longLivedController() });
     return this.#requestControllers.get(id)![kind].signal;
   }
 

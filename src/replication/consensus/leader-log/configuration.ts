@@ -60,10 +60,17 @@ export function memberIdsIn(configuration: Configuration): readonly NodeId[] {
   return summaryOf(configuration).ids;
 }
 
+/** Cached, because a leader checks each large command against the limits of all members. */
+const memberLists = /* @__PURE__ */ new WeakMap<Configuration, readonly Member[]>();
+
 /** Every member once, with its address. */
-export function membersIn({ voters, outgoing, learners }: Configuration): readonly Member[] {
-  const byId = new Map([...outgoing, ...learners, ...voters].map((member) => [member.id, member]));
-  return inOrder([...byId.values()]);
+export function membersIn(configuration: Configuration): readonly Member[] {
+  if (!memberLists.has(configuration)) {
+    const { voters, outgoing, learners } = configuration;
+    const byId = new Map([...outgoing, ...learners, ...voters].map((member) => [member.id, member]));
+    memberLists.set(configuration, inOrder([...byId.values()]));
+  }
+  return memberLists.get(configuration)!;
 }
 
 /** Whether a configuration is joint: the transition from one set of voters to another (section 6). */

@@ -12,6 +12,7 @@ import {
   exponentialMs,
   holdProcess,
   holdProcessUntil,
+  longLivedController,
   soon,
   unlessAborted,
   type Deferred,
@@ -72,7 +73,7 @@ export class ChargeBatcher {
    * Aborts a request that has timed out, and is then replaced. A single controller is enough, because a pooled store
    * has only one request in flight at a time.
    */
-  #abortController = new AbortController();
+  #abortController = longLivedController();
   /** When the last request failed, or the last probe of an unavailable store began. */
   #triedAt = 0;
   /** Whether the store is unavailable. */
@@ -90,7 +91,7 @@ export class ChargeBatcher {
         if (store.isPooled) this.#timedOut.add(batch);
         this.#fail(batch, new RefusedError('limit-unavailable', `${store.name} had no answer within ${timeoutMs} ms`));
         this.#abortController.abort(this.lastError);
-        this.#abortController = new AbortController();
+        this.#abortController = longLivedController();
       },
     });
   }
