@@ -9,10 +9,29 @@ const VALUE_BYTES = 128;
 
 /** A cluster that can be put under load. */
 export interface Subject {
-  load(options: LoadOptions): Promise<LoadResult>;
+  load(options: LoadOptions): Promise<LoadResult & { readonly cost?: Cost }>;
   /** Like `load`, but also reports the CPU time per put. */
   measure?(options: LoadOptions): Promise<LoadResult & { readonly cost: Cost }>;
   stop(): Promise<void>;
+  /** Ends the processes between two blocks of rounds. */
+  restart?(): Promise<void>;
+}
+
+/** A cluster that starts on first use, and again in each block of rounds. */
+export function restartable(start: () => Promise<Subject>): Subject {
+  let running: Subject | undefined;
+  const stop = async (): Promise<void> => {
+    await running?.stop();
+    running = undefined;
+  };
+  return {
+    async load(options) {
+      running ??= await start();
+      return running.measure?.(options) ?? running.load(options);
+    },
+    stop,
+    restart: stop,
+  };
 }
 
 /** Returns the load options for a number of clients, without a duration. */
@@ -35,15 +54,15 @@ export function sideBySide(contenders: Contenders, loads: readonly number[] = CL
 function caseOf(clients: number, subject: Subject, peer: string | null): Case {
   const measure = async (seconds: number): Promise<Sample> => {
     const options = { ...loadOptionsFor(clients), seconds };
-    const measured = await subject.measure?.(options);
-    const { opsPerSecond, p50Ms, p99Ms } = measured ?? (await subject.load(options));
+    const { opsPerSecond, p50Ms, p99Ms, cost } = await (subject.measure?.(options) ?? subject.load(options));
     const details: Detail[] = [
       { name: 'p50', unit: 'ms', value: p50Ms },
       { name: 'p99', unit: 'ms', value: p99Ms },
     ];
-    for (const [role, value] of Object.entries<number>({ ...measured?.cost }))
+    for (const [role, value] of Object.entries<number>({ ...cost }))
       details.push({ name: `CPU of the ${role}`, unit: 'ns/op', value });
     return { value: opsPerSecond, details };
   };
-  return { name: `${clients} clients`, unit: 'ops/s', measure, ...(peer !== null && { peer }) };
+  const restart = subject.restart && { restart: () => subject.restart!() };
+  return { name: `${clients} clients`, unit: 'ops/s', measure, ...restart, ...(peer !== null && { peer }) };
 }

@@ -50,7 +50,12 @@ export class Cluster {
   }
 
   /** Starts all servers, with journals in a new folder, and waits for a leader. */
-  static async start(size = 3, options: ServerOptions = {}, route: Route = direct, build = CURRENT_BUILD): Promise<Cluster> {
+  static async start(
+    size = 3,
+    options: ServerOptions = {},
+    route: Route = direct,
+    build = CURRENT_BUILD,
+  ): Promise<Cluster> {
     const cluster = new Cluster(options, build);
     const ids = Array.from({ length: size }, (_, i) => String.fromCharCode(97 + i));
     await Promise.all(ids.map((id) => cluster.#listen(id)));

@@ -14,7 +14,7 @@ const program = new URL('../coordination/subject.ts', import.meta.url);
 
 const ON_MEMBERS = [
   { load: 'put, 1 client', perSecond: 800, priming: 30 },
-  { load: 'put, 64 clients', perSecond: 8000 },
+  { load: 'put, 64 clients', perSecond: 8000, priming: 10 },
   { load: 'lock and unlock, 1 client', perSecond: 400, priming: 10 },
   { load: 'lock and unlock, 16 clients', perSecond: 1500 },
 ];

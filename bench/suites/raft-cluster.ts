@@ -1,6 +1,6 @@
 import type { Suite } from '../harness.js';
 import { Etcd } from '../peers/etcd-load/run.js';
-import { sideBySide, type Subject } from '../cluster/cases.js';
+import { restartable, sideBySide } from '../cluster/cases.js';
 import { Cluster } from '../cluster/cluster.js';
 import { direct } from '../cluster/route.js';
 import { CURRENT_BUILD, otherBuilds } from '../compare/builds.js';
@@ -12,11 +12,11 @@ import { CURRENT_BUILD, otherBuilds } from '../compare/builds.js';
  */
 
 const suite: Suite = async () => {
-  const contenders: [string | null, Subject][] = [];
-  for (const build of [CURRENT_BUILD, ...otherBuilds()])
-    contenders.push([build.peer ?? null, await Cluster.start(3, {}, direct, build)]);
-  const etcd = await Etcd.start();
-  if (etcd !== null) contenders.push([etcd.name, etcd]);
+  const contenders = [CURRENT_BUILD, ...otherBuilds()].map(
+    (build) => [build.peer ?? null, restartable(() => Cluster.start(3, {}, direct, build))] as const,
+  );
+  const etcd = await Etcd.prepare();
+  if (etcd !== null) contenders.push([etcd, restartable(async () => (await Etcd.start())!)]);
   return sideBySide(contenders);
 };
 
