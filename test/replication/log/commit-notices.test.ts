@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { CommitNotices, commitRoleOf } from '../../../src/replication/log/commit-notices.js';
+import { nextTurn } from '../../support/next-turn.js';
 
 /** A fake leader whose messages are strings such as "notice 1" or "append 2". */
 class Leader {
@@ -93,6 +94,19 @@ describe('CommitNotices', () => {
     expect(leader.sent).toEqual(['b: notice 1']);
     leader.time.advance(100);
     expect(leader.sent).toHaveLength(1);
+  });
+
+  it('delays a notice for only one turn if the clock does not advance', async () => {
+    const sent: string[] = [];
+    const notices = new CommitNotices<'notice' | 'append'>({
+      clock: { now: () => 0, wall: () => 0, after: () => () => {} },
+      roleOf: (message) => message,
+      send: (_to, message) => sent.push(message),
+    });
+    for (let i = 0; i < 16; i++) for (const message of ['notice', 'append'] as const) notices.tryDelay('b', message);
+    expect(notices.tryDelay('b', 'notice')).toBe(true);
+    await nextTurn();
+    expect(sent).toEqual(['notice']);
   });
 
   it('treats a message as a notice only if it has no entries and is not a heartbeat', () => {
