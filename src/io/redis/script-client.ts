@@ -56,6 +56,7 @@ export class ScriptClient {
   /** @param keys - the Redis keys that each call passes. The first key is also the name of the channel. */
   constructor(Redis: RedisClient, settings: ScriptSettings, lua: string, keys: readonly string[]) {
     const { clock, callTimeoutMs } = settings;
+    const notify = (message: string | null): void => this.#listeners.forEach((listener) => listener(message));
     this.#clock = clock;
     this.#timeout = new AdaptiveTimeout(clock, callTimeoutMs);
     this.#calls = new EngineCalls({ engine: 'Redis', clock, timeoutMs: callTimeoutMs });
@@ -64,8 +65,8 @@ export class ScriptClient {
       lua,
       keys,
       letsProcessExit: true,
-      onHint: (message) => this.notifyListeners(message),
-      onGap: () => this.notifyListeners(null),
+      onHint: notify,
+      onGap: () => notify(null),
     });
   }
 
@@ -112,11 +113,6 @@ export class ScriptClient {
     inMicrotask(() => this.#listeners.has(listener) && listener(null));
     if (!this.#isListening) void this.#keepListening();
     return () => void this.#listeners.delete(listener);
-  }
-
-  /** Passes a message to the listeners of this client only. */
-  notifyListeners(message: string | null): void {
-    for (const listener of this.#listeners) listener(message);
   }
 
   close(): void {

@@ -1,6 +1,6 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
+import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { exponentialMs, soon } from '../../../base/waiting/index.js';
+import { exponentialMs } from '../../../base/waiting/index.js';
 import type { RedisClient } from '../../../io/redis/connection.js';
 import { rawMessageOf } from '../../../io/redis/errors.js';
 import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.js';
@@ -58,12 +58,9 @@ export class RedisJobEngine implements Engine.JobEngine {
   };
   readonly #keys: readonly string[];
   readonly #client: ScriptClient;
-  readonly #clock: Clock;
-  #pendingAdds = 0;
 
   constructor(Redis: RedisClient, settings: ScriptSettings) {
     this.#keys = KEYS.map((key) => settings.prefix + key);
-    this.#clock = settings.clock;
     this.#client = new ScriptClient(Redis, settings, SCRIPT, this.#keys);
   }
 
@@ -75,7 +72,7 @@ export class RedisJobEngine implements Engine.JobEngine {
 
   /** Adds jobs. Jobs with a `history` are being migrated from another engine, and keep their state and attempts. */
   add(jobs: readonly Engine.NewJob[], options?: CallOptions): Promise<readonly boolean[]> {
-    if (jobs[0]?.history === undefined) return this.#addNew(jobs, options);
+    if (jobs[0]?.history === undefined) return this.#runForFlags(options, appendJobs(['add'], jobs));
     const args = jobs.flatMap((job) => {
       const { state, attempts, token, finishedAt, holdsKey, progress, checkpoint, outcome } = job.history!;
       return [
@@ -90,18 +87,6 @@ export class RedisJobEngine implements Engine.JobEngine {
       ];
     });
     return this.#runForFlags(options, ['add_moved', ...args]);
-  }
-
-  /**
-   * Wakes this process's workers without waiting for the reply. Their claims follow on the same connection, so Redis
-   * runs them after the add, which saves a round trip. A claim that comes first anyway is repeated after the PUBLISH.
-   */
-  #addNew(jobs: readonly Engine.NewJob[], options: CallOptions | undefined): Promise<readonly boolean[]> {
-    const added = this.#runForFlags(options, appendJobs(['add'], jobs));
-    const dueJobs = jobs.filter(({ delayMs, runAt }) => delayMs + runAt === 0);
-    for (const queue of new Set(dueJobs.map((job) => job.queue))) this.#client.notifyListeners(`ready ${queue}`);
-    this.#pendingAdds++;
-    return added.finally(() => this.#pendingAdds--);
   }
 
   upsert(_queue: string, jobs: readonly Engine.UpsertedJob[], options?: CallOptions): Promise<readonly string[]> {
@@ -133,10 +118,7 @@ export class RedisJobEngine implements Engine.JobEngine {
     const args: ScriptArgument[] = ['exchange', queue, settlements.length];
     for (const settlement of settlements) args.push(...argumentsOfSettlement(settlement));
     if (claim !== null) args.push(...argumentsOfClaim(claim));
-    const followsAdd = this.#pendingAdds > 0;
     const [answers, claimed] = await this.#run<Reply>(options, args);
-    // Both replies may arrive together. Yield, so that `add` resolves with the job's id before its handler starts.
-    if (followsAdd) await new Promise<void>((resolve) => soon(this.#clock, resolve));
     return { answers: answers.map(answerOf), claimed: claimed && claimedOf(queue, ...claimed) };
   }
 

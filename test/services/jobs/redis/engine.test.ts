@@ -1,5 +1,4 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
 import { RedisJobEngine } from '../../../../src/services/jobs/redis/engine.js';
 import { mockScript } from '../../engine-client/mocked-script.js';
 
@@ -222,20 +221,3 @@ it.each<[string, (engine: RedisJobEngine, options: { signal: AbortSignal }) => P
     expect(run.mock.lastCall![1]).toBe(options.signal);
   },
 );
-
-it('`claim` yields for a turn only if it was sent while an add was in flight', async () => {
-  const { run, engine, settings } = open();
-  const soon = vi.spyOn(settings.clock, 'soon').mockImplementation((callback) => callback());
-  const add = () => engine.add([{ ...JOB, delayMs: 0, runAt: 0, maxJobs: 5, children: null }]);
-  const claim = () => engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 8, ttlMs: 9, limits: {} });
-  const claimReply = deferred<unknown>();
-  run.mockResolvedValueOnce([1]).mockRejectedValueOnce(new Error('lost')).mockReturnValue(claimReply.promise);
-  const adds = Promise.allSettled([add(), add()]);
-  const claimed = claim();
-  await adds;
-  claimReply.resolve([[], null]);
-  await claimed;
-  expect(soon).toHaveBeenCalledOnce();
-  await claim();
-  expect(soon).toHaveBeenCalledOnce();
-});
