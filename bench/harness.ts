@@ -27,6 +27,13 @@ interface CaseBase {
   readonly peer?: string;
   /** The cases of one stage run all their rounds, and are closed, before the next stage begins. */
   readonly stage?: string;
+  /** Starts the case's processes before each block of rounds. All cases of a stage start together. */
+  start?(): Promise<unknown>;
+  /**
+   * A long warm-up after the first round of each block. All cases of a comparison run it together: if they took turns,
+   * the first would then idle the longest, and be up to a fifth slower than an equal one.
+   */
+  prime?(seconds: number): Promise<unknown>;
   /** Ends the case's processes between two blocks of rounds. The next round starts new ones. */
   restart?(): void | Promise<void>;
   /** Releases the case's resources. Called once, after the last round. */
@@ -133,11 +140,19 @@ async function runStage(suite: string, cases: readonly Case[], options: RunOptio
   }
   for (let block = 0; block < blocks; block++) {
     if (block > 0) await restart(comparisons.flat());
-    for (let round = 0; round < warmUp; round++) await runRound(0, false);
+    await Promise.all(cases.map(async (benchCase) => benchCase.start?.()));
+    for (let round = 0; round < warmUp; round++) {
+      await runRound(block + round, false);
+      if (round === 0) for (const comparison of comparisons) await prime(comparison, seconds);
+    }
     for (let round = startOf(block); round < startOf(block + 1); round++) await runRound(round, true);
   }
   for (const benchCase of cases) await benchCase.close?.();
   return comparisons.flatMap((comparison) => resultsOf(suite, comparison, rounds));
+}
+
+async function prime(comparison: readonly Series[], seconds: number): Promise<void> {
+  await Promise.all(comparison.map(async ({ of }) => of.prime?.(seconds)));
 }
 
 async function restart(all: readonly Series[]): Promise<void> {

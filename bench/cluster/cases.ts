@@ -13,22 +13,22 @@ export interface Subject {
   /** Like `load`, but also reports the CPU time per put. */
   measure?(options: LoadOptions): Promise<LoadResult & { readonly cost: Cost }>;
   stop(): Promise<void>;
-  /** Ends the processes between two blocks of rounds. */
+  /** Starts the processes before each block of rounds, and ends them between two blocks. */
+  start?(): Promise<unknown>;
   restart?(): Promise<void>;
 }
 
-/** A cluster that starts on first use, and again in each block of rounds. */
-export function restartable(start: () => Promise<Subject>): Subject {
-  let running: Subject | undefined;
+/** A cluster that has new processes in each block of rounds. */
+export function restartable(open: () => Promise<Subject>): Subject {
+  let running: Promise<Subject> | undefined;
+  const start = (): Promise<Subject> => (running ??= open());
   const stop = async (): Promise<void> => {
-    await running?.stop();
+    await (await running)?.stop();
     running = undefined;
   };
   return {
-    async load(options) {
-      running ??= await start();
-      return running.measure?.(options) ?? running.load(options);
-    },
+    load: (options) => start().then((cluster) => cluster.measure?.(options) ?? cluster.load(options)),
+    start,
     stop,
     restart: stop,
   };
@@ -63,6 +63,6 @@ function caseOf(clients: number, subject: Subject, peer: string | null): Case {
       details.push({ name: `CPU of the ${role}`, unit: 'ns/op', value });
     return { value: opsPerSecond, details };
   };
-  const restart = subject.restart && { restart: () => subject.restart!() };
-  return { name: `${clients} clients`, unit: 'ops/s', measure, ...restart, ...(peer !== null && { peer }) };
+  const blocks = subject.restart && { start: () => subject.start!(), restart: () => subject.restart!() };
+  return { name: `${clients} clients`, unit: 'ops/s', measure, ...blocks, ...(peer !== null && { peer }) };
 }

@@ -42,12 +42,15 @@ export class Contender<Setup extends string> {
 
   caseOf(title: string, { load, perSecond, priming = 0, unit = 'ops/s' }: Workload<string>): MeasuredCase {
     const { setup, peer } = this;
+    const measure = (seconds: number) => this.#child.ask({ setup, load, unit, count: Math.ceil(perSecond * seconds) });
     return {
       name: `${title}: ${load}`,
       stage: title,
       unit,
       ...(peer !== undefined && { peer }),
-      measure: (seconds) => this.#child.ask({ setup, load, unit, priming, count: Math.ceil(perSecond * seconds) }),
+      measure,
+      ...(priming > 0 && { prime: (seconds: number) => measure(priming * seconds) }),
+      start: () => this.#child.ask({ setup }),
       restart: () => this.#stop(),
       close: () => this.#stop(),
     };

@@ -10,8 +10,9 @@ export type Question =
       readonly load: string;
       readonly unit: Unit;
       readonly count: number;
-      readonly priming: number;
     }
+  /** Only starts the servers and clients. */
+  | { readonly setup: string }
   | 'close';
 
 /** Measurements that a load reports itself. */
@@ -41,16 +42,10 @@ type Loads = Readonly<Record<string, Load>>;
 /** Runs the rounds of one contender. `open` starts servers and clients, and returns its loads by name. */
 export function serve<Setup extends string>(open: (setup: Setup) => Promise<Loads>): void {
   let loads: Loads | undefined;
-  const primed = new Set<Load>();
   answer(async (question: Question) => {
     if (question === 'close') return stopServers();
     loads ??= await open(question.setup as Setup);
-    const { count, unit, priming } = question;
-    const load = loads[question.load]!;
-    const sample = await measureRound(load, count, unit);
-    if (priming > 0 && !primed.has(load)) await measureRound(load, priming * count, unit);
-    primed.add(load);
-    return sample;
+    return 'load' in question ? measureRound(loads[question.load]!, question.count, question.unit) : undefined;
   });
 }
 
