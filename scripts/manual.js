@@ -25,7 +25,7 @@ const SECTIONS = {
   'Send and store bytes': 'transport-reference requests codec storage host hosting-a-core',
   'Test your system': 'app-testing testing explorer linearizability conformance',
   Operate:
-    'production hosted-databases operations upgrading raft-operating outgrowing inspect metrics stateful-set supervisor config errors',
+    'production hosted-databases operations upgrading upgrading-older raft-operating outgrowing inspect metrics stateful-set supervisor config errors',
   Recover: `disasters/index disasters/lost-disk disasters/lost-majority disasters/restore disasters/full-disk
     disasters/old-copy disasters/new-addresses disasters/other-cluster disasters/wrong-clock`,
 };

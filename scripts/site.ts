@@ -34,7 +34,7 @@ if (flags.playground) {
 async function build(): Promise<void> {
   rmSync(PAGES, { recursive: true, force: true });
   console.log('1/3 The guides and the playground');
-  const inFolders = ['docs/guide', 'docs/decisions'].flatMap((folder) =>
+  const inFolders = ['docs/guide', 'docs/decisions', 'docs/contributing'].flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => posix.join(folder, file)),
   );
   const single = ['docs/index.md', 'docs/architecture.md', 'docs/performance.md', 'CHANGELOG.md', 'CONTRIBUTING.md'];

@@ -1,18 +1,40 @@
 /** Reads the label and the known limits of each import path from the manual, for the API reference. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
+import { entries } from './entries.js';
 
-const page = readFileSync(new URL('../docs/guide/stability.md', import.meta.url), 'utf8');
+const GUIDES = new URL('../docs/guide/', import.meta.url);
 
-/** The label of each import path. */
-export const labels = new Map(
-  Array.from(page.matchAll(/^\| `(.+)` +\| (\w+) +\|$/gm), ([, path, label]) => [path, label]),
+/**
+ * @param {string} file a guide
+ * @param {string} heading the text of a second-level heading
+ * @returns {string} the section's text; empty if the guide has no such section
+ */
+function readSection(file, heading) {
+  const sections = readFileSync(new URL(file, GUIDES), 'utf8').split(/^## /m);
+  return sections.find((section) => section.startsWith(`${heading}\n`)) ?? '';
+}
+
+/** The import paths that the manual lists as stable. */
+export const stablePaths = Array.from(
+  readSection('stability.md', 'Stable paths').matchAll(/`([^`]+)`/g),
+  ([, path = '']) => path,
 );
 
-/** The known limits. Their links are relative to the guides, so only the link text is kept. */
-export const knownLimits = Array.from(page.matchAll(/^- (`[^:]+`): (.+)$/gm), ([, paths = '', text = '']) => ({
-  paths: paths.replaceAll('`', '').split(', '),
-  text: text.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1'),
-}));
+/** The label of each import path. */
+export const labels = new Map(entries.map(({ name }) => [name, stablePaths.includes(name) ? 'stable' : 'beta']));
+
+/**
+ * The known limits of all guides. Their links are relative to the guides, so only the link text is kept. A bullet that
+ * does not begin with its import paths has no `paths`.
+ */
+export const knownLimits = readdirSync(GUIDES, { recursive: true, encoding: 'utf8' })
+  .filter((file) => file.endsWith('.md'))
+  .sort()
+  .flatMap((file) => [...readSection(file, 'Known limits').matchAll(/^- (?:(`[^:\n]+`): )?(.+)$/gm)])
+  .map(([, paths, text = '']) => ({
+    paths: paths?.replaceAll('`', '').split(', ') ?? [],
+    text: text.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1'),
+  }));
 
 /** @type {Record<string, string>} */
 const MEANINGS = {
@@ -23,7 +45,7 @@ const MEANINGS = {
 
 /**
  * @param {string} path such as `quorate/raft`
- * @returns {string} Markdown; empty if the manual does not list the path
+ * @returns {string} Markdown; empty if the package has no such path
  */
 export function describeStability(path) {
   const meaning = MEANINGS[labels.get(path) ?? ''] ?? '';

@@ -8,6 +8,9 @@ const PROJECT = [
   { text: 'Design decisions', link: '/decisions/README' },
   { text: 'Changelog', link: '/CHANGELOG' },
   { text: 'Contributing', link: '/CONTRIBUTING' },
+  { text: 'Style and house rules', link: '/contributing/style' },
+  { text: 'Testing', link: '/contributing/testing' },
+  { text: 'Compatibility and releases', link: '/contributing/releasing' },
 ];
 
 /** The groups of names that programs call. The page of a module lists the others too. */

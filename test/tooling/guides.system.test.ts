@@ -26,6 +26,7 @@ const withoutProgram = [
   'requirements.md',
   'stability.md',
   'upgrading.md',
+  'upgrading-older.md',
 ];
 const files = [...readdirSync(guides), '../../README.md'].filter(
   (file) => file.endsWith('.md') && !withoutProgram.includes(file),

@@ -1,26 +1,31 @@
-import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { entries } from '../../scripts/entries.js';
-import { describeStability, knownLimits } from '../../scripts/stability.js';
+import { describeStability, knownLimits, stablePaths } from '../../scripts/stability.js';
 
-const rows = [...readFileSync('docs/guide/stability.md', 'utf8').matchAll(/^\| `(.+)` +\| (.*?) *\|$/gm)];
+const importPaths = entries.map(({ name }) => name);
 
-it('the stability table lists each import path in `exports` once, in alphabetical order', () => {
-  expect(rows.map(([, path]) => path)).toEqual(entries.map(({ name }) => name).sort());
-});
-
-it('the stability table labels each import path as stable or beta', () => {
-  expect(rows.filter(([, , label]) => label !== 'stable' && label !== 'beta')).toEqual([]);
+it('the list of stable paths names only import paths that exist, each once', () => {
+  expect([...stablePaths].sort()).toEqual(importPaths.filter((path) => stablePaths.includes(path)).sort());
 });
 
 it('each known limit names import paths that exist', () => {
-  const section = readFileSync('docs/guide/stability.md', 'utf8').split('## Known limits')[1]!;
-  expect(knownLimits).toHaveLength(section.match(/^- /gm)!.length);
-  expect(entries.map(({ name }) => name)).toEqual(expect.arrayContaining(knownLimits.flatMap(({ paths }) => paths)));
+  const isValid = (paths: string[]): boolean => paths.length > 0 && paths.every((path) => importPaths.includes(path));
+  expect(knownLimits.filter(({ paths }) => !isValid(paths))).toEqual([]);
 });
 
-it('an API page shows the stability label and the known limits of its own import path only', () => {
-  for (const [, path, label] of rows) expect(describeStability(path!).toLowerCase()).toContain(`**${label}.**`);
+it('each known limit appears once in the guides', () => {
+  const texts = knownLimits.map(({ text }) => text);
+  expect(texts.filter((text, at) => texts.indexOf(text) !== at)).toEqual([]);
+});
+
+it('an API page says stable if its import path is listed, and beta otherwise', () => {
+  expect(describeStability('quorate/raft')).toContain('**Stable.**');
+  expect(describeStability('quorate')).toContain('**Beta.**');
+  for (const path of importPaths)
+    expect(describeStability(path)).toContain(stablePaths.includes(path) ? '**Stable.**' : '**Beta.**');
+});
+
+it('an API page shows the known limits of its own import path only', () => {
   expect(describeStability('quorate/quorum')).toContain('sloppyQuorum');
   expect(describeStability('quorate/quorum/analysis')).not.toContain('sloppyQuorum');
 });
