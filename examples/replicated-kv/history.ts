@@ -56,7 +56,7 @@ export async function recordCall<T>(history: History, call: Call, { make, repeat
 const BUFFER_LENGTH = 64 * 1024;
 
 /**
- * Writes a history to a file as JSON lines (see docs/guide/replicated-kv.md). Times are monotonic nanoseconds since the
+ * Writes a history to a file as JSON lines (see README.md). Times are monotonic nanoseconds since the
  * file was opened. Writes are synchronous and chunked, so memory stays small and an interrupt loses nothing.
  *
  * @throws UsageError when the file cannot be written

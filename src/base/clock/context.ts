@@ -10,6 +10,9 @@ import { isVersionVector } from './vector.js';
  *
  * A replica records here which changes it has seen. It can then tell a value that it never had from one that was
  * removed.
+ *
+ * Create one with `emptyContext` or `copyContext`, and change it in place with `addDots` and `mergeContext`. `hasDot`
+ * looks up an event, and `newestCount` returns a node's highest event number.
  */
 export interface CausalContext {
   /** For each node, how many of its events are in the set, counting from 1 up to the first gap. */

@@ -240,6 +240,18 @@ function checkSource(source: ConfigSource): ConfigSource {
  * Reads settings, validates them with a schema, and watches for changes until you close the result. It does not keep
  * the process alive.
  *
+ * - A reference or JSON string is not merged with a later object, but replaced, with a warning.
+ * - In a union of objects, conversions are found by trial and error, so prefer a discriminated union for large ones.
+ * - If more than 100 settings have a `preprocess` that throws for anything but a string, `.catch()` may replace a
+ *   string without a conversion being tried. Use `z.string().transform()` there.
+ * - In `${offset:-1}`, with a lower-case name, the default is minus one. In `${PORT:-8080}`, with a name in capitals,
+ *   it is 8080, with a warning if it is used. `${RETRIES:-1}` and `${port:-8080}` are rejected if the default is used.
+ * - Where only a setting `port` exists, `${PORT:5432}` gives the default and `${PORT}` the setting, with a warning.
+ *   Write `${port}`, or use another variable.
+ * - In a `.env` file, `$HOST` gives the variable if it is set and in capitals, and is otherwise unchanged. `$HOST` in
+ *   other files and `$$` in any file are unchanged. All of these warn: write `${HOST}`, use single quotes in `.env`, or
+ *   pass a password in a variable.
+ *
  * @throws ConfigError if the first settings are rejected; InvalidOptionError
  */
 export async function openConfig<Schema extends StandardSchema<unknown, unknown>>(

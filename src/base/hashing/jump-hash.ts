@@ -24,6 +24,8 @@ export interface JumpHashOptions {
  *
  * Do not place replicas with `getN`: one change of nodes can replace several nodes of a key. Use `HashRing` for that.
  *
+ * If you already have unpadded shard names, give new shards names that sort last, such as `shard-x0010`.
+ *
  * @throws InvalidOptionError
  */
 export class JumpHash extends LaidOut {

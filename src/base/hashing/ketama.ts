@@ -32,6 +32,8 @@ const MD5_OF_EMPTY = 'd41d8cd98f00b204e9800998ecf8427e';
  *
  * A lookup takes O(1) plus one MD5 (about a microsecond). Uses 10 bytes per virtual node.
  *
+ * npm's `hashring` also places some keys differently, at 7, 14 and 28 nodes for example.
+ *
  * @throws InvalidOptionError
  */
 export class KetamaRing extends Ring {

@@ -19,6 +19,11 @@ const scratchVotes: number[] = [];
  * Returns the result of a vote, as early as it can be known. Votes of non-members are ignored. O(parts), and allocates
  * nothing.
  *
+ * In a system without members, `tally` returns `won` and `committedIndex` returns `Infinity`, so that `joint` can
+ * ignore an empty group.
+ *
+ * `tally` and `committedIndex` take O(members) time and allocate nothing.
+ *
  * @param votes - true for yes and false for no, by member; omit members that have not voted
  * @throws InvalidOptionError unless `votes` is an object of booleans; a Map is rejected
  */

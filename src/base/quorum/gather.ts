@@ -119,6 +119,8 @@ export interface Gathered<Answer> {
  *
  * If a read must never return an older value than an earlier read, use {@link readRepair}.
  *
+ * `gather` uses one timer, or two with hedging.
+ *
  * @param request - sends the request to one member, usually with `request` from `quorate/host`
  * @throws QuorumNotReachedError if no quorum says yes, with outcome `failed` or `unknown`. After a timeout, its `cause`
  * is a TimeoutError. Also for `majority([])`, whereas `and()` succeeds at once

@@ -9,6 +9,10 @@ export type Part = NodeId | QuorumSystem;
  * Defines which sets of members are quorums. A system has weighted parts and a threshold. A set is a quorum if the
  * weights of the parts that it satisfies reach the threshold. A set satisfies a member by containing it, and a nested
  * system by containing one of its quorums. Plain data, made by `majority`, `choose`, `and` and others.
+ *
+ * A system can have up to 1,024 parts (`MAX_QUORUM_PARTS`), and `formatSystem` prints it. The quorums of `dual(system)`
+ * are the sets that overlap every quorum of `system`. If you need only the size of a quorum, use `majoritySize` or
+ * `fastPaxosSizes`.
  */
 export interface QuorumSystem {
   /** All members, each once. */

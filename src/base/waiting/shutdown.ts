@@ -70,6 +70,8 @@ let recentSignal: NodeJS.Signals | undefined;
  * raising the signal again, as Nest does, the parts finish stopping first. A process that still runs 30 s
  * (`exitAfterMs`) after the parts have stopped is ended.
  *
+ * Listeners for `exit` run before the process exits.
+ *
  * @returns a function that unregisters `stop`
  * @throws InvalidOptionError
  */

@@ -65,6 +65,9 @@ export interface MemoryTransportOptions {
  *
  * Without latency, messages are delivered in microtasks, so two nodes that answer each other forever keep timers from
  * running.
+ *
+ * For `bytesPerSecond`, a network with a `codec` counts the encoded bytes. Without one, as in simulations, a message's
+ * size is estimated from its bytes, strings and fields.
  */
 export class MemoryNetwork {
   readonly #nodes = new Map<NodeId, MemoryNode>();

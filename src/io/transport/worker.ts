@@ -10,6 +10,8 @@ import { PortNode, type PortTransport } from './worker/transport.js';
  * For nodes in one thread, use `MemoryNetwork`, which is several times as fast. To transfer large buffers, use
  * `postMessage` directly: this transport copies them.
  *
+ * A message may have 8 MiB, and the queue of a peer 16 MiB.
+ *
  * @throws InvalidOptionError
  */
 export function openPortTransport(options: PortTransportOptions): PortTransport {

@@ -80,6 +80,9 @@ export interface CausalBroadcastStatus extends Omit<NodeStatus, 'admitted'> {
  * Concurrent values may arrive in a different order at each member; for one total order, use `quorate/raft`. Suits
  * groups of a few dozen members: each value goes directly to every member, and carries one number per member. Nothing
  * is stored.
+ *
+ * When a member restarts, the other members get the `resumed` event. If a listed member is down, the restarted member's
+ * delivery begins after `giveUpAfterMs`, with `resumed` for that member.
  */
 export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   readonly #driver: ChannelDriver<BroadcastMessage, GroupCommand, BroadcastOutput, never, BroadcastState>;

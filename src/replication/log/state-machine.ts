@@ -79,6 +79,9 @@ export function runCheckCommand(stateMachine: AnyStateMachine, command: Uint8Arr
  * external. Nodes also accept the looser {@link AnyStateMachine}, such as one with `apply` alone. Give each node its
  * own instance.
  *
+ * Commands wait while a snapshot is copied. A snapshot that stalls meanwhile fails after half of `callTimeoutMs`, at
+ * least 5 s. Each of the first four stalls doubles that timeout.
+ *
  * @typeParam Result - what a proposal resolves with
  */
 export interface StateMachine<Result = unknown> {

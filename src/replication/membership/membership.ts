@@ -124,6 +124,9 @@ export interface MembershipStatus extends MembershipCounters {
  *
  * Others notice a crash after some seconds, and now and then suspect a live member. Do not use it to decide which
  * process may write: use a lock or a log for that.
+ *
+ * After a name conflict, the older process's `ready()` and `join()` reject with `same-id`, or with `no-seed` if the
+ * transport has no datagrams.
  */
 export class Membership extends Emitter<MembershipEvents> {
   /** @internal */

@@ -49,6 +49,9 @@ const SUFFIX_LENGTH = 8;
  *
  * Do not use it for rules that need consensus, such as unique names or a stock that must not fall below zero: see
  * `quorate/state`.
+ *
+ * After a run's first `add` to a counter, the cost of `add` does not depend on earlier runs. Reading `value` sums the
+ * shares of all runs.
  */
 export class MergeState<Shape extends MergeShape> {
   /** The values, to read and to change. */

@@ -122,6 +122,9 @@ export interface SessionAnswer<Value> {
  * monotonic reads). Its writes are ordered after its earlier reads and writes (writes follow reads, monotonic writes).
  *
  * This is weaker than linearizability: a session may miss writes of other clients that it has not seen yet.
+ *
+ * A replica keeps its positions under 1,500 bytes by omitting the shards that a newer one implies, and tells the
+ * session to drop them.
  */
 export class SessionReplica {
   readonly #options: Required<Omit<SessionReplicaOptions, 'onChange'>>;

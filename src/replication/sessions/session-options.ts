@@ -5,7 +5,14 @@ import { checkClock, systemRandom } from '../../base/core/system.js';
 import { isWorthRepeating, type RepeatOptions, type SessionRetryRules } from './retrying-call.js';
 import { isSessionId } from './session-command.js';
 
-/** Options of `openSession`. */
+/**
+ * Options of `openSession`.
+ *
+ * On a `LeaderRoute`, a late answer to an earlier attempt still settles the call. The `repeat` callback decides which
+ * errors to retry. If you use it to log failures, end it with `return isWorthRepeating(error)`.
+ *
+ * A client queues up to 4096 calls (`maxWaiting`). It sends about 6 MiB at a time.
+ */
 export interface SessionOptions extends RepeatOptions, ReportOptions {
   /** A signal that cancels opening the session. @defaultValue none */
   readonly signal?: AbortSignal | undefined;

@@ -89,6 +89,13 @@ export interface SessionMachine<Result = unknown> extends StateMachine<SessionAn
  *
  * The wrapper adds O(1) time to each command, and encodes each result once. It keeps a result in memory until the
  * client acknowledges the answer; see {@link SessionLimits}.
+ *
+ * All members must expire a session at the same log index, so time advances only with commands, and by at most a
+ * sixteenth of the timeout per command. Opening a session counts as a command: a job that runs once a day and never
+ * calls `close()` leaves about 17 sessions open.
+ *
+ * A command takes 13 to 15 more bytes in the log. A session takes 0.4 kB of memory, and a cached result 0.25 kB plus
+ * its size.
  */
 export function withSessions<Result>(
   stateMachine: AnyStateMachine<Result>,

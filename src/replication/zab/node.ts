@@ -33,6 +33,9 @@ const OPTION_KEYS =
  * One server of a Zab ensemble: runs a {@link ZabMachine} on a transport, a journal and a clock, and drives a state
  * machine. Made by {@link ZabNode.open}. It has the calls, events and errors of a `RaftNode`; `term` is the epoch. It
  * does not speak the protocol of ZooKeeper's servers or clients.
+ *
+ * Each server sends each vote to all voters, so election traffic grows at least quadratically with the number of
+ * voters.
  */
 export class ZabNode<Result = unknown> extends LeaderLogNode<Result, ZabRole, ZabNodeEvents> {
   /**

@@ -20,6 +20,26 @@ import { RemoteLease } from './remote-lease.js';
  * check it with a `Fence` at the resource. It needs the RBAC verbs `get`, `create` and `update` on `leases`.
  *
  * One object is one candidate.
+ *
+ * - No Lease can be created in a namespace that is being deleted. That is treated as a missing `create` permission.
+ * - A client-go leader does not notice that it was paused. It keeps leading until its renewals have failed for its
+ *   renew deadline, and it has no fencing token. Give all candidates the same duration: old versions of client-go use
+ *   their own setting, not the duration in the Lease.
+ * - A suspended machine may stop the monotonic clock. A holder on that machine notices the loss only at the next
+ *   renewal.
+ * - Coordinated leader election (`LeaseCandidate` objects) is not supported: `preferredHolder` is ignored.
+ * - An admission webhook must not change the Lease's `spec`. If the server stores another holder, another `renewTime`
+ *   or a shorter duration, the call throws `invalid-config`, and a holder loses the Lease at once. A webhook that is
+ *   slow or down also holds up renewals.
+ * - After a restore of etcd, only an election or mutex that has seen a higher token reports `went-back`. An API server
+ *   whose resource versions are not numbers is refused with `no-fencing`.
+ * - If the API server answers 429, candidates and observers honour `Retry-After`, up to `ttlMs`. The holder does not,
+ *   since it has a deadline.
+ * - If a proxy answers instead of the API server, or a token is refused, the call throws if no request has succeeded
+ *   yet. Otherwise waiting calls report the error and keep retrying.
+ * - If a permission or the namespace is missing, the call throws. If that verb has worked before, waiting calls report
+ *   the error and keep retrying.
+ * - Labels, annotations and unknown fields are kept.
  */
 export class LeaseElection implements AsyncDisposable {
   readonly #remote: RemoteLease;

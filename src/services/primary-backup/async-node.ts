@@ -54,6 +54,13 @@ const FORWARDED_EVENTS = [
  * command is on its own disk. **A failover loses the commands that the successor lacks**: usually those of the last
  * round trip, and never more than `maxUncommittedBytes`, since only a backup that is in sync takes over. So this is not
  * a `ReplicatedLog`, and has no linearizable reads. Made by {@link AsyncPrimaryBackupNode.open}.
+ *
+ * A primary that is partitioned from both its backups and the store keeps acknowledging commands for `maxLagMs` plus up
+ * to three election timeouts.
+ *
+ * A former asynchronous primary emits `lost` no matter how often it crashes, and may emit it again after a restart. It
+ * cannot do so if it has lost its disk, or if neither its log nor the record has the end of its epoch. After a restart,
+ * `to` is the end of its log, so it can include entries that were never acknowledged.
  */
 export class AsyncPrimaryBackupNode<Result = unknown>
   extends Emitter<AsyncPrimaryBackupEvents>

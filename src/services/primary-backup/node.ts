@@ -81,6 +81,31 @@ export interface AsyncNodeHooks {
  * it to a state machine. A coordination store records which member is the primary and which backups are in sync, so a
  * cluster of two members survives the loss of either one. Made by {@link PrimaryBackupNode.open}. It has the calls,
  * events and errors of a `RaftNode`, and reads are linearizable.
+ *
+ * - A backup rejoins the in-sync set once it has caught up and acknowledges commands within half of `maxLagMs`. Until
+ *   then, the primary lists it in `status().problems` as `no-majority`.
+ * - If a stopping primary's backup has just returned, the primary first waits until that backup is in sync, which takes
+ *   about `maxLagMs`.
+ * - A member whose address in `members` differs from the one in its log, and that finds no primary, marks the record by
+ *   repeating the last element of `ends`. It takes over after three election timeouts. If a running primary removes the
+ *   mark, the member is a clone.
+ * - If all members lose their disks, they refuse to start empty. The exception is a store that has been down since the
+ *   first epoch began: the record then does not show that the cluster ever ran.
+ * - The record keeps the ends of 64 epochs. An older token may get `session-lost` although nothing was lost. A token
+ *   from before a restore may be accepted although its write is gone.
+ * - A backup that needs more than `maxLagMs` for a write rejoins the in-sync set whenever the cluster is idle, and the
+ *   next command waits for it again. Remove it, or use `acks: k`.
+ * - A new primary takes a backup out of the set for `maxLagMs` if it answers later than `heartbeatIntervalMs`. On a
+ *   high-latency link, raise that interval above the round-trip time.
+ * - `cluster` is the random id assigned when the cluster was bootstrapped. A member of another cluster reports
+ *   `wrong-cluster` with both ids, and acts as it does without the store. It never replaces the record, even with
+ *   `force`.
+ * - On a backup, `ready()` resolves even without being in sync after twice the sum of `maxLagMs` and
+ *   `electionTimeoutMs`, or after `timeoutMs`.
+ * - After a forced promotion, a former primary that starts again sees that in the record, and drops the lost commands.
+ *   If it kept running, or its snapshot contains them, it fails with `journal-diverged`: treat it as a lost disk.
+ * - A migration of a replicated state waits until most voters have the new version, which with two members means both.
+ *   Calls therefore wait while the second member restarts. If it does not return, remove it.
  */
 export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, PrimaryBackupRole, PrimaryBackupEvents> {
   readonly #settings: Settings<Result>;

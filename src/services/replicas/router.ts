@@ -25,6 +25,8 @@ const MAX_ATTEMPTS = 3;
  * `no-primary`, `replica-behind` (no replica can serve the read, and the primary is at `maxFallbacks`), `session-lost`
  * (a failover may have lost what the session saw), `wrong-cluster`, `malformed`, `overloaded`, `closed`.
  *
+ * A session sticks to one replica while its reads arrive in quick succession.
+ *
  * @typeParam Name - the names of the servers
  */
 export interface ReplicaRouter<Name extends string = string> extends AsyncDisposable {
@@ -79,6 +81,24 @@ export interface ReplicaRouter<Name extends string = string> extends AsyncDispos
 /**
  * Opens a router that sends writes to the primary, and reads to replicas that have caught up. It finds the primary
  * among the servers, and polls all of them until it is closed.
+ *
+ * - A session gets `session-lost` if the router could not read the position of a write, and a failover happened before
+ *   the session's next write.
+ * - On PostgreSQL, a session also gets `session-lost` if its token is from an earlier timeline, and the router does not
+ *   know where that timeline ended. It reads this from the history file if the database user may call `pg_read_file`.
+ *   Otherwise it can tell only if the promoted server has not restarted since its promotion and, from the second
+ *   failover on, if this router saw that server on the previous timeline since the server was last rebuilt or restored.
+ * - The router warns if a replica has a replication filter; on MySQL, this check needs `REPLICATION CLIENT`. A token
+ *   does not cover a write under another `server_id`, or under a `gtid_next` with another UUID.
+ * - Without `replica_preserve_commit_order`, a MySQL replica counts as caught up only as far as the first gap in its
+ *   GTIDs, even if the primary has that gap too.
+ * - If a `replicaOnly` server on PostgreSQL fails in the middle of a promotion, calls can fail with `no-primary` until
+ *   it answers again or you restart your processes.
+ * - The router does not use the servers' own lag metrics, which show a disconnected replica as up to date. On an idle
+ *   PostgreSQL primary, it runs `SELECT txid_current()` to flush pending WAL.
+ * - Tokens need no signature: a forged token can only make its sender's reads staler, and cannot bypass `maxFallbacks`.
+ * - Promoting a PostgreSQL standby that missed the last promotion, or that was rebuilt to undo it, loses writes without
+ *   a new timeline, because PostgreSQL then reuses the timeline's number.
  *
  * @typeParam Name - the names of the servers
  * @throws QuorateError with code `no-primary` if no server accepts writes, or if several do and the router cannot tell

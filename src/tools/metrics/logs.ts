@@ -13,6 +13,9 @@ export { pinoLog, winstonLog } from '../../base/core/log.js';
 /**
  * A log that writes to `console`. All levels go to standard error, so that standard output stays free for the program,
  * for example for JSON.
+ *
+ * Errors are logged with their stacks and causes. A field whose name collides with the logger's level or message key is
+ * prefixed with `_`.
  */
 export function consoleLog(output: { error(...values: readonly unknown[]): void }): Log {
   return (level, event, fields) => output.error(...consoleArgs(`${level}: ${event}`, fields));
@@ -46,6 +49,8 @@ export function logMetrics(log: CountedLog): Collector<ReturnType<CountedLog['st
 /**
  * Logs the events of a Raft or Multi-Paxos node: `logEvents(member.node, log)`. It does not handle the event `failed`:
  * on that event, your program must exit or open the node again.
+ *
+ * Given a `Membership` or `Heartbeats`, it logs which members join, fail or restart.
  */
 export function logEvents<Result>(
   node: Pick<RaftNode<Result>, 'on'> | Pick<MultiPaxosNode<Result>, 'on'>,

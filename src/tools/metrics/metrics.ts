@@ -22,6 +22,9 @@ export interface Collector<Source = unknown> {
  * Creates a collector for your own metrics:
  * `collector(() => queue.status(), [gauge('jobs_waiting', 'Jobs that wait.', (status) => status.waiting)])`.
  *
+ * A value is a number or a boolean; for `histogram`, the `status()` of a `Histogram` from `quorate/core`. Bigints and
+ * numeric strings, which database drivers often return, are converted. `null` omits the series.
+ *
  * @param read - reads all numbers at once, at each scrape
  */
 export function collector<Source>(read: () => Source, metrics: readonly Metric<Source>[]): Collector<Source> {
@@ -68,6 +71,15 @@ export const ownMetrics: readonly Metric<{ readonly errors: number; readonly mis
  * The metrics of a process, in the Prometheus format. Collectors are read at each scrape, so metrics cost nothing in
  * between. It has no `process_*` or `nodejs_*` metrics: get those from `prom-client`, and add this library's metrics to
  * its registry with `registerMetrics`.
+ *
+ * - Beyond `maxSeries`, the largest collectors and metrics are truncated, so small ones such as
+ *   `quorate_raft_has_leader` are kept. `quorate_metrics_missing_series` counts the omitted series.
+ * - OpenMetrics does not allow `_sum` and `_count` for a histogram with a negative bucket bound or sum, so only the
+ *   Prometheus text format has them. It also does not allow a counter `jobs_total` alongside a gauge `jobs`, so that
+ *   counter gets the type `unknown`.
+ * - If a collector throws or returns an invalid value, such as a promise or a negative counter, all other series are
+ *   still exported. The error goes to `onError` or, without it, to `log`. If neither is set, it becomes a process
+ *   warning. `quorate_metrics_errors_total` counts it.
  */
 export class Metrics {
   readonly #entries = new Set<RegisteredCollector>();

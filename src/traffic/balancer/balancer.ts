@@ -8,6 +8,9 @@ export type { Nodes, NodesLike } from '../../base/core/weighted-nodes.js';
  * Picks a server for each request. Servers have weights, and can be added and removed at any time. A balancer sends
  * nothing, and has no clock or timers.
  *
+ * Picks are reproducible on every platform, given the same calls, random numbers and times. Only latency-based
+ * strategies may differ, because the last bits of `Math.exp` vary between platforms.
+ *
  * @typeParam Context - what a strategy must know about a request, such as the key that it hashes; `void` for most
  */
 export interface Balancer<Context = void> {

@@ -59,6 +59,8 @@ export interface ConsistentHashingOptions<Context> {
  *
  * A pick costs one hash lookup, or more while servers are down.
  *
+ * A key is a string, bytes or a number.
+ *
  * @typeParam Context - the argument of `pick`, such as a request, from which `key` extracts the key
  */
 export class ConsistentHashing<Context> extends UncountedMembers<Context> {

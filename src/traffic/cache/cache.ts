@@ -31,6 +31,15 @@ export const TTL_RANGE = { min: -Infinity, max: Infinity, integer: false };
  *
  * If `ttlMs` or `sizeOf` throws, `fetch` returns the value without caching it. Calls in one event loop turn may share a
  * reading of the clock.
+ *
+ * - The signal in `load(key, { signal })` aborts when every caller has given up, or after 30 s (`loadTimeoutMs`). A
+ *   load that never reads its signal is cached even if every caller has given up.
+ * - If each miss is followed by a load or a `set`, the default policy has at most about 3 % more misses than LRU. A key
+ *   that you `set` without a miss, such as a session at login, stays at least as long as in LRU.
+ * - `has` and `keys` do not count as uses, and leave out keys that were not found. `has` is true only for a fresh
+ *   value. `keys` also lists expired values that `fetch` may still return, so a loop that deletes by prefix finds them.
+ * - If a load removes a value, or has it as `previous`, `onEvict` waits until the load's callers have their result.
+ * - To avoid transferring an unchanged value, return `previous` from `load(key, context, previous)`.
  */
 export class Cache<Key, Value> {
   /** Whether `staleWhileRevalidateMs` also applies to a "not found". @internal */

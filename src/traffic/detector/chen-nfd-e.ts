@@ -28,6 +28,8 @@ export interface ChenNfdEOptions extends ExpectedArrivalOptions {
  * sent at exact intervals. If the interval is unknown, or other work delays heartbeats, use a phi accrual detector.
  *
  * O(1) per call; it stores a window of recent arrivals.
+ *
+ * After a pause, an old `ChenNfdE` keeps suspecting for 30 heartbeats, and an old `Bertier` waits far too long.
  */
 export class ChenNfdE extends ExpectedArrival {
   /** @internal */

@@ -113,6 +113,11 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
  * distribution of delays (Chen, Toueg & Aguilera 2002, section 6). It needs only the measurements of
  * {@link LinkStatistics}, not synchronised clocks. Otherwise it works like {@link configureNfdS}.
  *
+ * If both clocks agree, `configureNfdS` needs fewer heartbeats. Pass it `exponentialDelay(mean)` or
+ * `empiricalDelay(link.delays())`.
+ *
+ * `qualityOfNfdE` and `qualityOfNfdS` compute the quality that given options achieve.
+ *
  * @throws InvalidOptionError; UnattainableQualityError if the requirements cannot be met
  */
 export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration {

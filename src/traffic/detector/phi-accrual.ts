@@ -176,6 +176,8 @@ export interface ExponentialPhiOptions extends PhiAccrualOptions {
  * that arrive at random, as with gossip; for regular ones, use {@link LogisticPhi}.
  *
  * O(1) per call; it stores a window of recent intervals.
+ *
+ * It learns the interval only up to `maxIntervalMs`, by default twice `intervalMs`.
  */
 export class ExponentialPhi extends PhiAccrual {
   /** Higher than in the other phi detectors, since exponentially distributed intervals are often long. @internal */
@@ -313,6 +315,8 @@ abstract class DeviationPhi extends PhiAccrual {
  * intervals in a row, it learns the new interval.
  *
  * O(1) per call; it stores a window of recent intervals.
+ *
+ * It adapts to a much slower sender after four false positives in a row.
  */
 export class LogisticPhi extends DeviationPhi {
   /** @throws InvalidOptionError */

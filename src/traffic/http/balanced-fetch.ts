@@ -350,6 +350,17 @@ export class BalancedFetch implements AsyncDisposable {
  *   may check the server with `OPTIONS /`. With a custom `fetch`, pass `redirect: 'manual'`, or a server that dies
  *   after its redirect can cause a second POST. The first such redirect gets a warning.
  *
+ * - A server that becomes several times slower than another loses its turns to it, while it has more requests in flight
+ *   for its weight. An open WebSocket does not count. A response of unknown length, such as an event stream, counts for
+ *   a minute, or until the available servers change.
+ * - Ejections stop once half of the servers are ejected, which is 2 of 3 or 2 of 4; with a standby, all but one can be
+ *   ejected.
+ * - The callbacks of a custom `balancer`, and a custom `isHealthy` in `checks`, receive the server's URL, such as
+ *   `http://10.0.0.1:8080`.
+ * - With `sticky.learn`, an id is forgotten after `idleMs` without an open request (30 minutes), or beyond
+ *   `maxSessions` (100,000).
+ * - A learned session returns with its server, unless the other server has issued a new id.
+ *
  * @throws InvalidOptionError
  */
 export function balancedFetch(options: BalancedFetchOptions): BalancedFetch {

@@ -198,6 +198,16 @@ export class KubernetesEndpoints implements EndpointSource {
  * When the API server fails, the source keeps the last list, reports to `onError`, and retries. The source ends when
  * you close it or its client. Only its first request keeps the process alive. Each change costs O(n log n) for n pods.
  *
+ * - It retries with a backoff of up to 30 s, plus any `Retry-After`. An unusable address, port or zone is skipped and
+ *   reported.
+ * - A stalled watch can go unnoticed for ten minutes. Lower `watchMs` to shorten that. TCP keep-alive finds a dead
+ *   connection sooner.
+ * - Sizes: 16,384 endpoints per Service (`maxNodes`), and 16 MiB per response or event (`maxAnswerBytes`). Lists come
+ *   in pages of 100 slices.
+ * - Topology hints, traffic policies, and slices of the type `FQDN` are not used.
+ * - Set `family` for a dual-stack Service. Otherwise the list can briefly contain IPv6 addresses whenever the IPv4
+ *   slices are empty.
+ *
  * @throws InvalidOptionError
  */
 export function kubernetesEndpoints(

@@ -118,6 +118,9 @@ export class WrappedPolicy<Signal extends AbortSignal | undefined = AbortSignal 
  * Combines policies, the outermost first: `wrap(retry, breaker, timeLimit).run(task)`. The result can be passed to
  * `wrap` again.
  *
+ * A concurrency limit may go outside retries and timeouts; a timeout then frees the slot even if the task keeps
+ * running. It may also go outside a rate limit, to keep an API's pace.
+ *
  * @throws PolicyOrderError if the order would keep a policy from working, such as a fallback inside a circuit breaker
  * @throws InvalidOptionError if an argument is not a policy
  */

@@ -64,6 +64,13 @@ const FORMATS: Readonly<Record<string, ConfigFormat>> = {
  * Reads settings from a file and watches it. JSON may have comments and trailing commas. YAML needs the package `yaml`,
  * and TOML needs `smol-toml`.
  *
+ * A YAML key without a value is treated as absent, so an empty section overrides nothing. Write `null` or `{}` to keep
+ * it. It is listed as ignored unless the schema names it.
+ *
+ * In a `.env` file, variables may refer to each other in any order. If a name is defined twice, a reference takes the
+ * nearest definition above it, as in a shell. `PATH=${PATH}:/bin` extends the variable of an earlier line or source.
+ * Values in single quotes are literal.
+ *
  * @throws InvalidOptionError
  */
 export function file(path: string | URL, options: FileOptions = {}): ConfigSource {

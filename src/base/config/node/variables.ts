@@ -106,6 +106,12 @@ export interface EnvironmentOptions extends VariablesOptions {
  * Reads settings from environment variables. Any source can then refer to a variable, as in `${HOME}`. The service
  * variables that Kubernetes sets are not read as settings, unless `names` lists them.
  *
+ * The keys of a record keep their spelling, and variables are matched against them: `SHOP_TENANTS__BIG_CORP__MAX_SIZE`
+ * changes the tenant `big-corp`.
+ *
+ * For a service named `shop`, Kubernetes sets variables such as `SHOP_PORT=tcp://10.0.0.1:80`.
+ * `environment({ prefix: 'SHOP_' })` ignores these variables unless you list them in `names`.
+ *
  * @throws InvalidOptionError
  */
 export function environment(options: EnvironmentOptions = {}): ConfigSource {

@@ -70,6 +70,8 @@ interface IncompleteShard {
  * After a crash, or if something else changed the map, create a new rebalancer from the last published map and
  * `planMoves` with the option `matchOrder`, or `rebalance` with the option `replicas`.
  *
+ * If `status().abandoned` lists moves, plan again: their shards still list the old nodes, even dead ones.
+ *
  * @throws InvalidOptionError if a move cannot be applied to the map, or if the moves of one shard name the same node
  * twice
  */

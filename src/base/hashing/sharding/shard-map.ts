@@ -53,6 +53,9 @@ export interface HashShardMapOptions {
  *
  * {@link rebalance} plans which nodes hold which shards. If you cannot store a map, use a `HashRing`, which needs only
  * the list of nodes.
+ *
+ * Split and merge ranges with `map.split(id, 'm')` and `map.merge(id)`. Ranges sort keys as strings, so they refuse
+ * numbers: pad them with zeros.
  */
 export class ShardMap {
   /** @internal */

@@ -83,6 +83,9 @@ function checkCounts({ members, read, write }: PartialQuorums): void {
  * "Probabilistically Bounded Staleness for Practical Partial Quorums", VLDB 2012). It is 0 if read + write exceeds the
  * number of members. If writes are sent to all members, fewer reads are stale: see {@link sampleStaleness}.
  *
+ * `sampleStaleness` estimates how soon a write becomes visible. Give it measured message delays (`linkedInSsd`,
+ * `linkedInDisk`, `yammer`), or model your own with `exponential`, `pareto` and `mixture`.
+ *
  * @param options - `versions`: how many of the latest writes a read must miss to count as stale. Default: 1
  * @throws InvalidOptionError
  */

@@ -26,6 +26,16 @@ import { RECORD_OVERHEAD } from './record-cipher.js';
  *
  * Reads reject with a `QuorateError`: `journal-key` if a key is missing, `journal-plain` if data is not encrypted,
  * `journal-damaged` if data cannot be decrypted.
+ *
+ * - The file journal erases data under an old key at the checkpoint that replaces the last of it, or when it is opened.
+ *   This rewrites the affected segments once, and needs free space for one segment plus 8 MiB. Until that succeeds, the
+ *   key stays in `keysInUse()`.
+ * - The `journal` of a member has a general type, so test `journal instanceof EncryptedJournal` before you call
+ *   `keysInUse()`.
+ * - A custom journal must delete replaced records itself. If a wrapper of yours lies between `EncryptedJournal` and the
+ *   file journal, `keysInUse()` cannot wait for the erasure or see it fail, so reopen the journal afterwards.
+ * - If you append your own records, unencrypted ones that start with the bytes `c1 01` can be mistaken for encrypted
+ *   ones. Copy those to a new encrypted journal instead.
  */
 export class EncryptedJournal implements Journal {
   /** @internal */

@@ -37,6 +37,18 @@ export interface FileJournalStatus {
  * A {@link Journal} (write-ahead log) in a directory on a local disk, made by `openFileJournal`. Each entry uses 12
  * bytes of memory until a checkpoint drops it. Do not use a network file system: its fsync and locks may give weaker
  * guarantees.
+ *
+ * - On Windows, while a backup or another program has a file open, freeing disk space may wait for a later checkpoint.
+ *   A replaced file can stay until the journal is next opened, even if `keysInUse()` no longer lists its key.
+ * - Disk: each record adds 29 bytes plus its group name, and 40 more if encrypted. A segment is 16 MiB.
+ * - Memory: 12 bytes for each record kept, and up to twice `maxQueuedBytes` (32 MiB) for each group. Records from one
+ *   `read` may share memory, so copy records that you retain.
+ * - In the directory, `journal.json` has the cluster, the node, the format version, the checksum salt and the length at
+ *   the last clean close. The name of a segment gives its first record's position, and a 28-byte segment is a
+ *   placeholder for freed ones. A `….temporary` file is unfinished, and removed at the next open. `lock-…` is the lock.
+ * - If you append records yourself, check `journal.wantedCheckpoint(group)` after each append.
+ * - The directory lock needs a file system that supports sockets. Some shared folders in virtual machines do not
+ *   (`journal-directory`).
  */
 export class FileJournal implements Journal {
   readonly #state: JournalState;

@@ -60,6 +60,10 @@ const KEYS = 'directory target everyMs keep check onBackup onFailure signal cloc
  * Backs up a journal periodically, and resolves when the signal aborts. After a failure it retries in a tenth of
  * `everyMs`, and removes no complete backup meanwhile.
  *
+ * Only one process may write scheduled backups to a target directory, because it removes unfinished copies.
+ *
+ * Scheduled backups are named by timestamps that never decrease. If the clock was ever set ahead, use a new target.
+ *
  * @throws (as rejections) InvalidOptionError; JournalError when the target cannot be used at the start
  */
 export async function backUpRegularly(options: RegularBackupsOptions): Promise<void> {

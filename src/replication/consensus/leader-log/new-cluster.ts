@@ -60,6 +60,12 @@ export interface SeededGroup {
  *
  * Do not use this to restore a member of a running cluster: that member needs its own journal.
  *
+ * The member with the lowest id advances the counters of a restored store or state at its first start, which therefore
+ * takes longer. If its clock is clearly wrong, numbers jump by at least 10^12.
+ *
+ * Fencing tokens, revisions and ids keep increasing even if you restore the same backup twice, provided that the clocks
+ * are correct and the cluster issued fewer than a million numbers per second in between.
+ *
  * @param target - an empty journal of the new cluster; unusable if the call rejects partway
  * @throws (as rejections) InvalidOptionError when `target` is not empty or an option is invalid; QuorateError with code
  * `not-raft` when a group in `source` was not written by Raft, Zab or primary-backup, `empty` when `source` has no

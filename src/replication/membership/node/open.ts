@@ -44,6 +44,9 @@ const OPTION_KEYS = `name cluster seeds stopOnSignals ${MEMBERSHIP_KEYS} ${TRANS
  * Opens a member of a large group: listens on UDP and TCP, and joins the members at the addresses of `seeds`. Resolves
  * as soon as it listens; `ready()` waits for the group.
  *
+ * For a DNS name, a member asks up to 32 of its addresses at a time, and joins the first other member that answers. It
+ * keeps looking the name up, so members that started before their records appeared still form one group.
+ *
  * @throws InvalidOptionError for an invalid option
  * @throws QuorateError with code `address-in-use` when another program listens at the same address,
  *   `address-unavailable` when this machine cannot listen at that address

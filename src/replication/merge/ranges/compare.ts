@@ -48,6 +48,9 @@ export interface ComparisonAnswer {
  * Returns the first message of a comparison, about 250 bytes. Send it to another replica, which passes it to
  * {@link answerComparison}.
  *
+ * Among 100,000 keys of 32 bytes, finding one difference takes 5 messages and 959 bytes; 1000 differences take 13
+ * messages and 291,000 bytes.
+ *
  * @throws InvalidOptionError
  */
 export function beginComparison(set: RangeSet, options: ComparisonOptions = {}): Uint8Array {

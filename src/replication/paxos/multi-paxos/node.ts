@@ -70,6 +70,9 @@ type Host<Result> = LogHost<
  * and drives a state machine. Made by {@link MultiPaxosNode.open}. Proposals and membership changes work on the leader;
  * other nodes refuse them with a {@link NotLeaderError} that names the leader. Reads work on every node that knows of a
  * leader.
+ *
+ * A member that has lost an election starts its next one with a pre-vote, so it cannot hold up the others. Voters
+ * ignore a candidate that is far behind.
  */
 export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEvents> implements ReplicatedLog<Result> {
   readonly #options: ResolvedNodeOptions<Result>;

@@ -168,6 +168,16 @@ export interface RegisterNodeStatus extends NodeStatus {
  *
  * Use it for independent values: counters, leases, settings. It cannot change several registers atomically. If many
  * nodes change one register at the same time, they conflict, and a log with a leader is faster (`quorate/raft`).
+ *
+ * - If the records of `once` do not fit alongside the value in `maxMessageBytes`, the default of `maxClients` shrinks,
+ *   to no less than 100.
+ * - A deleted key uses a little memory until every node has learned of the deletion. `delete` also forgets the
+ *   register's `once` records. After a change returns `null`, they stay for at least six times `callTimeoutMs`, unless
+ *   more than half of `maxRegisters` is in use.
+ * - Nodes that change the same register take turns: once a change has waited for ten times `backoffMs`, the nodes with
+ *   younger changes pause until it is proposed. A distant node therefore slows the others while it writes.
+ * - Limits bound memory and disk: `maxRegisters`, `maxValueBytes`, `maxPendingChanges`, `checkpointEveryBytes`. A node
+ *   with a slow disk queues at most `maxUnstoredBytes`, while the other nodes continue.
  */
 export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   extends Emitter<RegisterNodeEvents>

@@ -127,6 +127,11 @@ export interface PaxosNodeStatus extends NodeStatus {
  *
  * Use it for a single decision, such as the first leader or whether a transaction commits. For a value that changes,
  * use registers. For a sequence of decisions, use a replicated log.
+ *
+ * For three members, an uncontested decision takes two round trips, 10 messages, and 3 writes on each member.
+ *
+ * Members exchange journal ids, so that a `PaxosNode` that lost its journal reports `journal-lost` and can only learn
+ * the value.
  */
 export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposable {
   readonly #options: ResolvedNodeOptions;

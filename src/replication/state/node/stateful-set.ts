@@ -8,7 +8,20 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { MAX_MEMBERS } from '../../../io/driver/members.js';
 import { addressOf, firstPods, MAX_DOMAIN_LENGTH, ordinalOf, type PodSet } from '../stateful-set/set.js';
 
-/** How the pods of a StatefulSet find each other. Give all pods the same options; `{}` takes all defaults. */
+/**
+ * How the pods of a StatefulSet find each other. Give all pods the same options; `{}` takes all defaults.
+ *
+ * - Ordinals run from 0 to 63. `ordinals.start` is not supported.
+ * - The leader uses its own value of `founders`, so a leader with a lower value demotes voters to learners. They vote
+ *   again under a leader with the right value.
+ * - The pods undo manual changes to a running pod, such as `quorate cluster remove`. Members with other names are left
+ *   alone.
+ * - An existing cluster can adopt the option in a rolling restart, if its ids and addresses match those of the pods. To
+ *   remove the option from a cluster that was bootstrapped with it, restart all pods at once.
+ * - In an IPv6-only cluster, the probes must listen on `::` instead of `0.0.0.0`.
+ * - Members that are not pods are not contacted after a move, since they may belong to the original. Remove them, and
+ *   add them again once `quorate cluster status` shows the new addresses.
+ */
 export interface StatefulSetOptions {
   /** The headless Service: `serviceName` of the StatefulSet. @defaultValue the name of the StatefulSet */
   readonly service?: string;

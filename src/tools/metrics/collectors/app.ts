@@ -24,6 +24,11 @@ import { coordinatorGauges, countStore, storeGauges } from './transactions.js';
  * limits. It includes workers, consumers and limits that are made later. Like `jobMetrics`, it counts in the
  * background.
  *
+ * Instances with identical labels are distinguished by a `number` label, starting at 1.
+ *
+ * Workers are labelled with `queue`, consumers with `stream` and `group`, and rate limits with `limit`, even if you
+ * create them later.
+ *
  * @throws InvalidOptionError
  */
 export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options: CountingOptions = {}): Collector {

@@ -26,6 +26,9 @@ interface Meter {
  * histograms, so each histogram becomes counters that end in `_bucket`, `_sum` and `_count`. Call it once, after the
  * SDK has started. Collectors that you add later are exported too.
  *
+ * With more than 133 RPC methods, the buckets of `exportMetrics` exceed the OpenTelemetry SDK's default of 2,000 series
+ * per instrument. Raise its `aggregationCardinalityLimit`.
+ *
  * @throws InvalidOptionError
  */
 export function exportMetrics(metrics: Metrics, api: OpenTelemetryApi, options?: OpenTelemetryOptions): void {

@@ -34,6 +34,9 @@ export interface FoundStatus extends AgentStatus {
 /**
  * Controls an agent from another process on the same machine, through the agent's folder. Anyone who can write to the
  * folder can control the agent.
+ *
+ * A download of more than 4 GiB or 30 minutes fails a deploy with `no-such-version`. A network error, or status 429 or
+ * 5xx, is first retried twice.
  */
 export class AgentClient {
   readonly #directory: string;

@@ -49,7 +49,30 @@ export interface ProgramOptions {
   readonly stateless?: boolean;
 }
 
-/** Options of {@link openAgent}. */
+/**
+ * Options of {@link openAgent}.
+ *
+ * - If the folder of a relative `cwd` also exists beside the configuration file or in the agent's working directory, it
+ *   is used instead of the version's subfolder.
+ * - Jobs (`transient`, `temporary`) run again in each version. A job that exits with code 0 counts as ready, but not as
+ *   the canary.
+ * - If the old version does not become ready either, the rollback ends after `readyMs`. A rollback that would lose the
+ *   majority shows as `stuck`. You can then deploy a fixed version.
+ * - A program that you add later starts with the version of the last completed upgrade.
+ * - A step of an upgrade that is ten minutes late shows as `stuck`. The gate's `good` counts only if all upgraded
+ *   programs were ready when the gate was called.
+ * - During a change of options, the gate gets the version that the programs run, or an empty string if they have none.
+ * - While its output is copied, a program is briefly paused with SIGSTOP, so no line is lost.
+ * - Environment variables with names like `db.url` reach a program only if `/usr/bin/env` supports `-S` (GNU
+ *   coreutils), or if `/bin/sh` passes them on.
+ * - A percentage in `maxUnavailable` is rounded down, to at least 1. Programs that are not ready count towards this
+ *   limit.
+ * - When a gate command exits, the agent stops any processes that it started. If a gate throws, cannot start or takes
+ *   more than 30 s, the agent reports `gate-failed`.
+ * - When it stops a program, the agent also stops processes that left its process group, recognising them by an
+ *   environment variable.
+ * - A program that exits while no agent is running counts as failed, because its exit code is unknown.
+ */
 export interface AgentOptions extends ReportOptions {
   /** Where the agent keeps its state and the output of programs. One agent at a time can use it. */
   readonly directory: string;

@@ -60,6 +60,9 @@ export interface FleetOptions extends ReportOptions {
  * machine follows it. The agents elect a controller to carry out upgrades; if it dies, another agent continues.
  *
  * Anyone who can write to the store can run programs on all these machines.
+ *
+ * A slow download on a host that was offline causes no rollback. The fleet remembers the URLs of ten earlier versions.
+ * Keep them valid, or copy the folder there.
  */
 export class Fleet {
   readonly #store: CoordinationStore;

@@ -31,6 +31,9 @@ export interface JobEngineSetup {
  * Returns the conformance cases that every `JobEngine` must pass, for any test runner. They need a healthy server, and
  * do not delete their queues. The cases of an optional method or capability are skipped if the engine lacks it.
  *
+ * Vitest and `node:test` report a skipped case as such. Other runners show it as passed; call
+ * `run({ skip: console.log })` to see the reason.
+ *
  * @throws InvalidOptionError
  */
 export function jobEngineCases(setup: JobEngineSetup): readonly ConformanceCase[] {

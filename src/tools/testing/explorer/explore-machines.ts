@@ -18,6 +18,11 @@ import type { ExploreOptions, ExploreResult } from './result.js';
  * It can handle a few nodes, a few messages in flight and one or two faults, which is enough to show most protocol
  * bugs. For long runs, real clocks and larger clusters use a {@link Simulation}.
  *
+ * `normalize` sets irrelevant fields to a constant. `renumber` subtracts an offset from a state's write sequence
+ * numbers; a `BaseMachine` does not need it.
+ *
+ * `explore` supports `symmetry` too, with `permute` and `key`.
+ *
  * @throws InvalidOptionError naming the option, the value and what is allowed; QuorateError with code `not-plain-data`
  * when a state or message is not plain data, `does-not-rest` when a machine never stops producing effects,
  * `not-symmetric` when nodes that `symmetry` names are not treated alike; and whatever a machine throws

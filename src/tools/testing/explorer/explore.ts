@@ -18,6 +18,9 @@ import type { StateSpace } from './space.js';
  * The same model gives the same result. The call is synchronous, and blocks the thread until it is done. Time is linear
  * in the number of transitions (`generated`).
  *
+ * You can also build properties with the functions `always`, `sometimes` and `eventually`, and list them in the model's
+ * `properties`.
+ *
  * @throws InvalidOptionError for a model without initial state and for options out of range; QuorateError with code
  * `not-plain-data` when a state is not plain data; and whatever the model throws
  */

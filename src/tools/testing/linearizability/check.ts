@@ -82,6 +82,9 @@ const OUTCOMES: readonly unknown[] = ['ok', 'failed', 'unknown'];
  * prove the system correct. Not for transactions over several objects with isolation weaker than strict
  * serialisability.
  *
+ * The checker follows Wing and Gong (1993), Lowe (2017), and Horn and Kroening (2015). The queue model follows
+ * Henzinger, Sezgin and Vafeiadis (2013).
+ *
  * @throws InvalidOptionError if an option is out of range, the times of an operation are not numbers or not in order,
  * or an operation does not have the form that the model expects
  */

@@ -40,6 +40,8 @@ export interface RecordingOptions {
  * Wraps a transport and records its traffic. Give it to a node instead of the transport. Each message is serialized at
  * once, so later changes to the object do not affect the recording. Not for production: it keeps the JSON text of every
  * message in memory.
+ *
+ * Bytes are written as `{"$bytes": base64}`. At `maxEvents` or `maxCharacters`, recording stops and `cut` becomes true.
  */
 export class RecordingTransport implements Transport {
   readonly id: NodeId;

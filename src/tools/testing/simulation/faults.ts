@@ -128,6 +128,9 @@ const MAX_STEP_CRASHES = 1000;
  * Generates a list of random faults for a simulation from a seed. The same options give the same list. After a failure
  * you can inspect the list, and shrink it to the faults that cause the failure.
  *
+ * Disks are wiped only if you give that fault a weight. Your protocol must then detect members that lost their data, as
+ * Raft does.
+ *
  * @throws InvalidOptionError
  */
 export function nemesis(options: NemesisOptions): readonly TimedFault[] {

@@ -84,6 +84,8 @@ class Arrival<T> implements Event, Delivery {
  *
  * It runs only synchronous machines and policies, not code that awaits. Takes about a microsecond per event, plus the
  * machines' own time.
+ *
+ * `heal()` ends all faults. `onEvent` reports each event, which `formatEvent` turns into text.
  */
 export class Simulation<Message, Command, Output, Write, State, Application, Checkpoint> {
   /** The nodes, by id. */

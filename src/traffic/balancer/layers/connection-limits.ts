@@ -37,6 +37,12 @@ export interface ConnectionLimitsOptions {
  * The layers around it have `acquire` too. To limit all servers together, or by priority, use `RequestScheduler`.
  *
  * O(1) per request. A pick takes O(servers) if the strategy's first choice is full.
+ *
+ * - After `close()`, `acquire` rejects with the code `closed`.
+ * - Every layer around a `ConnectionLimits` has `acquire` too. In TypeScript, it is an optional method of `Balancer`.
+ *   If each group has its own limits, the groups share one queue.
+ * - After a failed connection, a retry waits in the queue for another server. While an attempt is running, a hedged
+ *   request is sent only if a server is free.
  */
 export class ConnectionLimits<Context = void> extends Layer<Context> implements AsyncDisposable {
   /** The class name as a literal, because minifiers rename classes. @internal */

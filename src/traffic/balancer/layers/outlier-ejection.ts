@@ -50,6 +50,10 @@ interface Probation {
  *
  * O(1) per request, O(servers) per interval. There is no timer: pending work is done at the next request.
  *
+ * Background errors of up to 1 % eject no server. Beside servers that never fail, `successRate` ejects a server for 10
+ * failures in 100 requests, or 31 in 1,000. If you set its `stdevFactor` or `minRequests`, you get Envoy's plain
+ * formula, for which one failure can be enough.
+ *
  * @typeParam Context - the context of the inner balancer
  */
 export class OutlierEjection<Context = void> extends Layer<Context> {

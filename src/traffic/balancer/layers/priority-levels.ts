@@ -52,6 +52,12 @@ export interface PriorityLevel {
  * other health layers outside this one.
  *
  * A pick costs one random number and the level's pick. A change costs O(levels log levels).
+ *
+ * A draining server does not count at all, nor does a server of a scale-up that has yet to pass its `HealthChecks`.
+ * With a hashing strategy, a request's key also chooses its level or zone, so keys move when load shifts.
+ *
+ * With `waitWhenFull`, a hedged request stays in its group too. A retry moves to the next group once it has tried all
+ * healthy servers of its own.
  */
 export class PriorityLevels<Context = void> extends Grouped<number, Context> {
   /** The class name as a literal, because minifiers rename classes. @internal */

@@ -75,6 +75,12 @@ const NOT_RETRIED_WARNING =
  * `CookieSessions`, pass the request: `retrying(sessions, request, (node, { forward, respond }) => ...)`. If servers
  * are slow rather than broken, use `hedged`.
  *
+ * Client-side errors (limits, oversized requests) do not count against a server, nor do errors of the kind `not-yet`,
+ * such as `not-leader`. An abort counts only if its reason is a `TimeoutError` during the first attempt, and the
+ * request did not spend most of its time in the queue.
+ *
+ * In a custom retry loop, `pickExcept` picks a server that you have not tried.
+ *
  * @param send - sends the request to one server. It should reject if that server fails
  * @throws the error of the last attempt; NoNodeError if no server is available; the signal's reason if it aborts;
  * InvalidOptionError for an invalid option

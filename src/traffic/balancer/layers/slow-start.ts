@@ -58,6 +58,8 @@ const unsupportedReasons = () => ({
  * Servers added before the first request start with their full weight. It has little effect when requests are few. With
  * `LeastConnections` it limits a server's concurrent requests, not how often the server is picked.
  *
+ * By default, next to one full-weight server, a new server starts with 1 request in 11.
+ *
  * Put it inside health layers, and around a strategy that accepts fractional weights. O(1) per request; weights are
  * updated a hundred times per window. There is no timer.
  *

@@ -33,6 +33,9 @@ export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context
  * server, other groups are tried, unless `waitWhenFull` is set.
  *
  * A pick costs one pick of a group and one of a server, plus O(servers in the group) after the group has changed.
+ *
+ * A server's group is re-evaluated when you add the server again. Call `updateWeights()` on `TwoLevels` when the
+ * results of its `weightOf` change.
  */
 export class TwoLevels<Context = void> extends Grouped<string, Context> {
   /** The class name as a literal, because minifiers rename classes. @internal */

@@ -101,6 +101,12 @@ const PING = { type: 'forget', keys: [] };
  * not use it for values that must never be stale: a disconnected member serves its values until `ttlMs` expires.
  *
  * A lookup costs one network request unless this member owns the key or fetched it recently.
+ *
+ * - If `close()` cannot deliver a large backlog within a second, the members clear their caches instead.
+ * - A job that only deletes keys need not register: `delete` waits for the first list, and `close()` waits up to three
+ *   seconds for confirmations.
+ * - Members keep the owner's answer for a second, and up to two more while they ask again, but never for longer than
+ *   `ttlMs`. If `ttlMs` is a function, copies expire with the owner's value.
  */
 export class FleetCache<Value> implements AsyncDisposable {
   readonly #id: NodeId;

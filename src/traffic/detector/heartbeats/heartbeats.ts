@@ -128,6 +128,13 @@ export interface HeartbeatsStatus extends HeartbeatCounters {
  *
  * To resume after `stop` or `close`, create a new instance with the same gpid. Monitors report it as `restarted`, with
  * a run whose start time is one microsecond later. In a worker thread, a run starts when its instance is created.
+ *
+ * - While heartbeats wait behind other messages, those messages count as signs of life.
+ * - If a transport ends a connection on its own timeout (`silenceTimeoutMs`), the peer may only be busy, so the
+ *   detector decides.
+ * - Call `report` before `beatTo` if the first heartbeat must carry it. Metadata is limited to 32 entries and 512
+ *   characters (`MAX_METADATA_ENTRIES`, `MAX_METADATA_CHARACTERS`).
+ * - `watchAll` forgets a dead process after a day, or sooner at `maxPeers`.
  */
 export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #clock: Clock;

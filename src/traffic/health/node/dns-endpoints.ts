@@ -109,7 +109,12 @@ export class DnsError extends QuorateError {
   }
 }
 
-/** The server lists that {@link dnsEndpoints} gets from DNS. Any number of consumers can share it. */
+/**
+ * The server lists that {@link dnsEndpoints} gets from DNS. Any number of consumers can share it.
+ *
+ * You can call `refresh()` whenever requests begin to fail, because it also respects `minIntervalMs`. While the name
+ * has no records, it queries every `minIntervalMs`.
+ */
 export class DnsEndpoints implements EndpointSource {
   readonly #name: string;
   readonly #questions: readonly DnsQuestion[];

@@ -55,6 +55,11 @@ export interface FailoverStatus {
 /**
  * Sends calls to another target when one is down. A failed call is retried on the next target when that is safe. For
  * many equivalent servers, use a balancer.
+ *
+ * `setAvailable(target, true)` resets the target's breaker. Call it when the target's health changes, not after every
+ * check.
+ *
+ * Each target has a circuit breaker (the `breaker` option), which also opens when calls are rare.
  */
 export class Failover {
   readonly #targets: readonly string[];

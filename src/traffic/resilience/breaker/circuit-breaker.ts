@@ -165,6 +165,12 @@ interface ResultHandlers {
  * of a probe is classified as `ignored`, another probe may start, and a probe that hangs fails after `probeTimeoutMs`.
  *
  * O(1) per call, without timers.
+ *
+ * `force('open')` and `force('closed')` hold the breaker in that state, until `force(null)` resets it. On a hot path,
+ * `enter` and `leave` avoid the promise of `run`.
+ *
+ * To change what counts as a failure, pass `judge`. Like `isRetryable` of `Retry`, it must be synchronous;
+ * `isSafeToRepeat`, `isSameEverywhere`, `isOwnFault` and `isOutOfTime` help you write both.
  */
 export class CircuitBreaker implements Policy {
   readonly kind = 'breaker';

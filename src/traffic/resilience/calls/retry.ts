@@ -83,6 +83,11 @@ export interface RetryStatus {
  * A returned `Response` is a failure with status 408, 429, or 5xx other than 501 and 505. `Retry` cancels its body, and
  * waits for its `Retry-After`. A thrown error, as from axios, got or ky, is a failure with any status except 400, 413,
  * 414, 415 and 422. `invalid-option` and `not-encodable` are never retried, whatever `isRetryable` returns.
+ *
+ * While a breaker inside it runs its probe, it retries after `maxBackoffMs` at the latest.
+ *
+ * It follows `Retry-After` up to `maxBackoffMs`, and does not repeat an invalid request (such as status 400) or an RPC
+ * handler's own error code (such as `sold-out`).
  */
 export class Retry implements Policy {
   readonly kind = 'retry';

@@ -34,6 +34,9 @@ export interface TimeLimitStatus {
  *
  * The limit ends when the task returns. If it returns a `Response` or a stream, only the caller's signal can still
  * abort the body, so read the body inside the task.
+ *
+ * Without a `TimeLimit`, the task gets the caller's signal, which may be `undefined`. Under
+ * `exactOptionalPropertyTypes`, pass it on as `fetch(url, { signal: signal ?? null })`.
  */
 export class TimeLimit implements Policy {
   readonly kind: 'attempt-time-limit' | 'total-time-limit';

@@ -72,6 +72,9 @@ export interface AimdOptions extends LimitRange {
  * Additive increase, multiplicative decrease: lowers the concurrency limit by 10 % after a window in which a call was
  * dropped (refused or timed out). After any other window that used at least half of the limit, it raises the limit by
  * one. Use it for servers that refuse calls when overloaded.
+ *
+ * `aimd` adds at most one call a second, so start it near your usual load. It treats calls of over 5 s as overload,
+ * unless you raise its `timeoutMs`.
  */
 export function aimd(options: AimdOptions = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options));
@@ -100,6 +103,9 @@ const LONG_TERM_WINDOWS = 600;
  * lowers the limit when over 3 % of the calls are refused or time out. While the limit is reached and latency stays
  * flat, the limit grows by up to half at a time. Growth that only adds latency is undone. Use it for servers whose
  * calls vary in duration.
+ *
+ * It rejects calls to an idle server for minutes after latency multiplies for a reason other than load; a higher `min`
+ * limits the loss.
  */
 export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options));
@@ -157,6 +163,8 @@ const [MEASURE_AFTER, MEASURE_SPREAD] = [15, 15];
  *
  * From time to time it briefly halves the limit to measure the minimum latency again. Otherwise it would
  * mistake queueing for processing time, and the limit would keep growing.
+ *
+ * `vegas` mistakes widely varying durations for a queue, and then rejects calls to an idle server.
  */
 export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options), 1000);

@@ -30,6 +30,8 @@ export const DIVIDED_KEYS = 'limit windowMs burst maxKeys clock members maxMembe
  * A member keeps its old share until it learns of a change. For example, if 4 members each assume that there are 3,
  * together they allow 4/3 of the limit. With more members than `burst`, each still has a burst of one call. A call that
  * costs more than the member's share passes only if the whole share is unused, and later calls then wait longer.
+ *
+ * After an outage the list of servers may be empty; a count of 0 is ignored and reported to `onError`.
  */
 export class DividedRateLimiter implements Policy {
   readonly kind = 'rate-limit';

@@ -39,6 +39,10 @@ const MAX_KEYS = 1_000_000;
  * Creates a store for `express-rate-limit` from a `RedisRateLimiter` or `SqlRateLimiter`. Give the middleware and the
  * limiter the same `limit` and `windowMs`. `limit` cannot be a function: use one limiter for each value.
  *
+ * `skipFailedRequests`, `skipSuccessfulRequests`, `getKey` and `resetKey` work. With `skipSuccessfulRequests`, a custom
+ * `requestWasSuccessful` must return false for status 429. The quota refills gradually, not all at once at the end of a
+ * window. If `limit` or `windowMs` differs from the limiter's, an error is logged and the limiter's rule applies.
+ *
  * @throws InvalidOptionError
  */
 export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLimitStore {

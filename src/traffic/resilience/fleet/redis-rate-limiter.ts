@@ -56,6 +56,11 @@ export type RedisRateLimiterStatus = SharedRateLimiterStatus;
  * each count under the key of version 0.1, such as `quorate:limit:ann`. On Redis Cluster, or if you set `batchSize: 1`,
  * the copy costs a second request, and a call that races with version 0.1 may pass beyond the limit. If the Redis user
  * may write only one of the two keys, the limiter counts under that one.
+ *
+ * - Keys look like `quorate:limit:logins:5/3600000/5:ann`, and expire automatically. On Redis Cluster, each key takes
+ *   its own script call. Behind a sharding proxy such as twemproxy, set `batchSize: 1`.
+ * - If an ACL also allows `+evalsha`, an `ioredis` client sends only the script's hash.
+ * - Under load, calls from the same event loop turn are batched into one request, if the limiter has a `name`.
  */
 export class RedisRateLimiter extends SharedRateLimiter {
   /** @throws InvalidOptionError */

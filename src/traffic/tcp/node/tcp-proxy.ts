@@ -43,6 +43,12 @@ export interface TcpProxy extends AsyncDisposable {
  * database replicas. If a connect fails, it tries the next server. After that a connection stays on its server, and
  * breaks with it. For HTTP use `reverseProxy`, which balances each request.
  *
+ * Either side may speak first, and after a half-close the other side can still answer. If one side's connection breaks,
+ * the proxy resets the other.
+ *
+ * A standby takes over at the first refused connection. HAProxy instead retries the primary until checks mark it down,
+ * which hides a short restart but fails clients in a real outage.
+ *
  * @throws InvalidOptionError
  */
 export function tcpProxy(options: TcpProxyOptions): TcpProxy {

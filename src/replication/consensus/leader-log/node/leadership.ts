@@ -11,6 +11,9 @@ import type { LeaderLogState } from '../state.js';
 /**
  * A handle for one period ("turn") in which a node is the primary, returned by `lead`. The log gets a prefix of the
  * updates sent in this turn, in order, with no gap and no other command between them.
+ *
+ * If the node is still the leader, a new `lead()` costs one heartbeat round trip. To avoid `overloaded`, keep pending
+ * updates below `maxUncommittedBytes`; each counts as its length plus 64 bytes.
  */
 export interface Leadership<Result = unknown> extends Disposable {
   /** The term in which the node leads. Later primaries have higher terms. */

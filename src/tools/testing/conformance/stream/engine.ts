@@ -37,6 +37,8 @@ export interface StreamEngineSetup {
  * `caps` says that the engine lacks the feature under test. The cases need a healthy server, and do not delete their
  * streams.
  *
+ * Set `partitions` if the server chooses the number of partitions; the minimum is 2.
+ *
  * @throws InvalidOptionError
  */
 export function streamEngineCases(setup: StreamEngineSetup): readonly ConformanceCase[] {

@@ -83,6 +83,11 @@ const MAX_COOKIES = 8;
  *
  * A pick is O(header length), plus a signature check. It is O(servers) after the server list changes.
  *
+ * - In panic mode, cookie and table sessions stay on their servers for as long as no server is healthy.
+ * - Mode `prefix` strips the text before a cookie's first `~` if that text looks like a prefix.
+ * - With `waitWhenFull` and a `maxPerNode` below five, add health checks: timeouts of queued requests do not eject a
+ *   server that hangs.
+ *
  * @typeParam Context - the context of the balancer
  */
 export class CookieSessions<Context = void> {

@@ -115,6 +115,10 @@ const MAX_EXPIRED_PER_PICK = 2;
  *
  * O(1); no timers.
  *
+ * Above `maxSessions` (100,000, or 22 MB with 32-character keys), it evicts the least recently used session.
+ *
+ * Its requests wait their turn in the queue, even if their server is draining and free.
+ *
  * @typeParam Context - the argument of `pick`, such as a request, from which `key` extracts the key
  */
 export class SessionTable<Context> extends Layer<Context> {
