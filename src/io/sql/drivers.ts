@@ -149,6 +149,9 @@ const withNoChain = (text: string): string =>
 /**
  * Creates a `Database` for MariaDB or MySQL from a `mysql2/promise` or `mariadb` pool.
  *
+ * MariaDB and MySQL may run with `autocommit` off, and with any `completion_type`. If the default engine is MyISAM,
+ * Aria or MEMORY, quorate creates its tables in InnoDB.
+ *
  * @throws InvalidOptionError
  */
 export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}): Database {

@@ -19,10 +19,10 @@ import type { TransactionStore } from '../transaction/store/store.js';
 /** The options of an app that do not depend on its engine. All parts report to `onError` and `log`. */
 export interface AppSettings extends ReportOptions {
   /**
-   * Sagas to run as soon as the app opens. Not on Redis. Prefer `app.sagas.work`, since these may resume before
-   * the program has set up what they use. A saga that fails on an uninitialized variable is retried and reported, for
-   * the first five minutes.
+   * Sagas to run as soon as the app opens. Not on Redis. A saga that fails on an uninitialized variable is retried and
+   * reported, for the first five minutes.
    *
+   * @deprecated Use `app.sagas.work`, since these sagas may resume before the program has set up what they use.
    * @defaultValue none
    */
   readonly sagas?: readonly AnySaga[] | undefined;

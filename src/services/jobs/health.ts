@@ -7,7 +7,19 @@ import type { JobsLink } from './link.js';
 import type { QueueRules } from './rules.js';
 import { decode, outcomeOf, type JobInfo, type Meta } from './values.js';
 
-/** Whether a queue is making progress. Times are in milliseconds, by the engine's clock. */
+/**
+ * Whether a queue is making progress. Times are in milliseconds, by the engine's clock.
+ *
+ * For the problem `failing`, timeouts and repeated crashes count as failures. In a queue with no done jobs, only jobs
+ * with at least 4 failures count.
+ *
+ * Workers do not register, so a queue with no due jobs never shows `no-worker`. The page and the metrics check all
+ * schedules with `runBy: 'workers'`, but others only among the first 1,000 names of a queue. The command checks all.
+ *
+ * A job's first delay never counts as starvation, nor does a debounce with `maxDelayMs`. For an inactivity timer that
+ * may be postponed forever, pass `maxDelayMs: Infinity`. The page and the metrics look for starved jobs among a queue's
+ * first 1,000 waiting jobs, and the command and `health()` among 10,000.
+ */
 export interface QueueHealth {
   /** How long the oldest due job has waited: for a worker, behind its key, or since its lease expired. */
   readonly oldestDueMs: number;

@@ -97,6 +97,10 @@ const STATES: readonly unknown[] = ['waiting', 'running', 'done', 'dead'] satisf
  * Calls are retried while the engine is unavailable, and reject with `timeout` if the outage lasts too long. After
  * `Jobs.close` they reject with `closed`.
  *
+ * Each worker may exceed a `maxCount` in `keep` of 10,000 or more by a hundredth for a minute.
+ *
+ * Up to 10,000 callers may wait in `result`, and each hundred of them can delay an answer by 10 ms.
+ *
  * @typeParam Input - what `add` takes
  * @typeParam Result - what handlers return
  * @typeParam Parsed - what handlers get

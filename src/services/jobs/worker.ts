@@ -40,7 +40,17 @@ import type { FailedJob, WorkerDurations, WorkerOptions, WorkerStatus } from './
 
 const BUCKET_BOUNDS_SECONDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3600];
 
-/** Runs the jobs of a queue until it is closed, and keeps the process alive. Made by {@link Queue.work}. */
+/**
+ * Runs the jobs of a queue until it is closed, and keeps the process alive. Made by {@link Queue.work}.
+ *
+ * A job keeps its key until its aborted handler has ended or `maxStuckMs` have passed, but counts toward
+ * `limits.concurrency` only for one more `ttlMs`. If its worker closes first, the job waits for one more `ttlMs`. A job
+ * without a key is retried after one second; under `limits.concurrency`, after `ttlMs` more.
+ *
+ * `cancel` and `remove` abort the signal of a running job: at once, or at the next renewal of its lease if the engine
+ * sends no notifications. The job keeps its key until its handler has ended, and `get` shows `isCancelled` meanwhile.
+ * `remove` waits up to 15 s for that, and then frees the key with a warning.
+ */
 export class Worker implements AsyncDisposable {
   readonly #link: JobsLink;
   readonly #rules: QueueRules;

@@ -109,6 +109,17 @@ const REJOIN_DELAY_MS = 100;
  * one stops before the new one starts. Resolves without waiting for this process to get shards. Keeps the process alive
  * until it is closed.
  *
+ * A shard that fails three times in a row, over at least five seconds, goes to another process for one to eight
+ * minutes. A `run` that lasts eight minutes resets the count. If such long runs fail on every process, one minute is
+ * enough to reset it. If all shards fail on all processes, as when your database is down, they stay where they are.
+ *
+ * - `layout`: `{"count":64,"hash":"murmur3"}`; until you delete it.
+ * - `members/TERM`: `{"id","address","term","prefers"}`; with the session of its member.
+ * - `owners/SHARD`: the same, without `prefers`; with that session.
+ *
+ * A term identifies one session of a member. The revision of an `owners` key is the token. A process has one session
+ * and one watch, however many shards it owns, and a move takes two writes. Calls do not touch the store.
+ *
  * @throws QuorateError with code `layout-differs` if `count` differs from the stored number of shards, or `no-fencing`
  * if the store gives no fencing tokens and `unsafe` is not set; TimeoutError if the store does not answer within 30 s;
  * InvalidOptionError

@@ -81,6 +81,28 @@ export interface StreamParts {
 /**
  * A durable log, divided into partitions by key. Made by `Streams.stream`. Each call waits through an outage for up to `timeoutMs`.
  *
+ * - With `expected`, an id that another key has used is not a duplicate. The record is stored with a hash of its key
+ *   added to the id, or on NATS with the id unchanged. If only some ids of a batch are shared, and the two appends race
+ *   in different requests, the others may be stored alone: the call then fails with `conflict` and the outcome
+ *   `unknown`.
+ *
+ * NATS and Kafka keep no time of trimmed records, so there a read from a `Date` reports `trimmed` for any time up to
+ * the oldest record of a trimmed partition. Records that were deleted by hand in Redis, NATS, MySQL or SQLite are
+ * skipped and reported too, unless the stream is versioned. On PostgreSQL they are skipped without a report.
+ *
+ * Consumers detect lost records by a fingerprint that is stored with their position. A record that was trimmed or
+ * erased since cannot be checked. A partition has no fingerprint until it finishes a record, and a seek clears the
+ * fingerprint. A position that you store yourself is only an offset. In these cases a new process notices the loss only
+ * while the position is beyond the end.
+ *
+ * A key or header value that is binary, has NUL or begins with `base64:` is written as `base64:` and its bytes:
+ * `base64:AP8=`. A repeated header is a list: `base64:MQ==,Mg==`.
+ *
+ * - Readers, groups and callers of `waitFor` in one process share their requests, if they got the stream with the same
+ *   options.
+ *
+ * A binary or long key counts towards the 8 KiB of the headers. A copy gets a new `time`.
+ *
  * @typeParam Input - the data that is appended
  * @typeParam Data - the data as parsed by the stream's schema
  */

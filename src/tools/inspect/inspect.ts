@@ -32,6 +32,47 @@ export interface Inspection extends AsyncDisposable {
  *
  * In the background it keeps the last 200 events, and asks each cluster member once a second which members are away.
  *
+ * The waiting jobs include the delayed ones. On SQL, a list reads only its own page, but the counts behind the headline
+ * read the whole queue.
+ *
+ * A saga stores the order of its steps, but not their times. A step's error appears once the saga has been released for
+ * a later retry, and so does its stack. The page says _running_, _waiting_ or _retrying_ for the states `open` and
+ * `committing`, _compensating_ for `aborting`, and _completed_ for `committed`. A custom `TransactionStore` lists only
+ * unfinished sagas, up to 1,000.
+ *
+ * `/views/PART/find?id=ID` returns `matches`. Add `&keys=true` to match keys too, as the page does. `isComplete` says
+ * whether everything was searched for the id, and `unsearched` lists what was not searched for the key.
+ *
+ * `/status` omits an app's sagas until this process uses `app.sagas`; `/overview` and `/status/sagas` always have them.
+ *
+ * In JSON, a `bigint`, `Infinity` and `NaN` are strings, bytes are base64, and a `Map` is an object.
+ *
+ * The page splits camelCase keys into words and treats their suffix as the unit: `queuedBytes: 2048` becomes "queued 2
+ * KiB". Other keys appear unchanged.
+ *
+ * A part may also have `events`, `checks` for the probes, and a `verdict` for the top of the page. If a boolean
+ * argument of a command skips a safety check, set its `overrides` to the error code of that check.
+ *
+ * - The leader determines the health summary. A member that is receiving a snapshot does not count as healthy. During a
+ *   membership change, the page reports that no member can safely fail.
+ * - A removed or failed member does not monitor the others. Its page shows what they still report, or else "Not known".
+ * - Timestamps come from each member's own clock. "Away since" is lost once all other members have restarted.
+ * - Sizes: 32 event streams with 256 queued events each, 20 events from each other member, 16 running commands, 16
+ *   views being read, 25 rows per page, 500 timeline entries, 16 KiB per body, 8 KiB for headers.
+ * - If a member does not answer within 0.7 s, the page shows the leader's view of it.
+ *
+ * The search reads a bounded amount:
+ *
+ * - Jobs: id or `key`; the index of keys; a queue's newest 5,000 dead and 1,000 done jobs; its retries only if the key
+ *   has one.
+ * - Stuck records: id or `key`; each group's status.
+ * - Dead letters: id or `key`; a group's oldest 20,000, or about 20 MB.
+ * - Sagas: id; if stuck, also a part of the id; the ids of the oldest 1,000 stuck sagas, so `order-7` finds
+ *   `ann/order-7`.
+ *
+ * Scans stop after 20,000 jobs or 2.5 s, and each list gives at most 25 matches. The page then says that the result is
+ * partial, and what it left out. To search all jobs of a queue, use `quorate jobs list --key`.
+ *
  * @param parts - an app, or the objects to show by name, such as cluster members
  * @throws InvalidOptionError
  * @throws QuorateError with code `channel-in-use` when another `Inspection` uses the transport

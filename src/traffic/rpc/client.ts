@@ -205,6 +205,13 @@ export class RpcClient implements AsyncDisposable {
  * Creates an RPC client. It finds the servers, picks one for each call, and retries on another server when that is
  * safe.
  *
+ * Some values change on the way, with one warning for each kind. JSON writes `NaN`, `Infinity`, an invalid `Date`, and
+ * `undefined` in an array as `null`, and an `Error` as its enumerable fields. MessagePack replaces a lone surrogate in
+ * a string of over 50 characters. Except in an output that the server parses, a `Buffer` arrives as a `Uint8Array`.
+ *
+ * With `listen: null`, a transport's `id` is random by default. If two clients use the same id, the server's transport
+ * reports `same-id`.
+ *
  * @throws InvalidOptionError
  */
 export function rpcClient(options: RpcClientOptions): RpcClient {

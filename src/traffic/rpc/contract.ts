@@ -82,12 +82,12 @@ export interface ServiceOptions {
    * Makes the server validate each output and stream item, and send only the fields of its schema. An invalid output
    * fails the call with `internal`. An input or output that is `undefined` arrives as `undefined`.
    *
-   * Prefer `parseOutput: 'server'`, which overrides this option. If a schema transforms, `exact` may send the original
-   * values for the client to parse, and then warns once.
+   * If a schema transforms, `exact` may send the original values for the client to parse, and then warns once.
    *
    * The output schema may run several times for one value, so it must have no side effects. `type<T>()` removes no
    * fields.
    *
+   * @deprecated Use `parseOutput: 'server'`, which overrides this option.
    * @defaultValue false: the server sends everything that a handler returns, and `undefined` arrives as `null` if the
    *   schema accepts that
    */

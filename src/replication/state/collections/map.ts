@@ -48,7 +48,11 @@ export interface ReplicatedMap<K extends StateKey = Key, V = unknown, Input = Pl
   delete(key: K): boolean;
 }
 
-/** Declares a map of values by key, in insertion order. */
+/**
+ * Declares a map of values by key, in insertion order.
+ *
+ * Watches of a state may lag when very many entries expire.
+ */
 export function map<K extends StateKey = string, V = unknown>(): CollectionKind<ReplicatedMap<K, V>, MapReader<K, V>> {
   return { kind: 'map', create: (changes, expiries) => new InsertionOrderedMap<K, V>(changes, expiries) };
 }

@@ -32,6 +32,8 @@ export interface OrderedMap<K extends StateKey = Key, V = unknown, Input = Plain
 /**
  * Declares a map that is sorted by key and can be read by range. Numbers sort first, then strings by UTF-16 code unit,
  * then tuples part by part.
+ *
+ * A lone surrogate in a key, such as half an emoji, is stored and looked up as U+FFFD.
  */
 export function orderedMap<K extends StateKey = string, V = unknown>(): CollectionKind<
   OrderedMap<K, V>,

@@ -41,7 +41,16 @@ export interface ReplicatedSchedule extends ScheduleReader {
 
 export const SCHEDULE = 'schedule';
 
-/** Declares a schedule: calls of the state's own commands that run at a later time. */
+/**
+ * Declares a schedule: calls of the state's own commands that run at a later time.
+ *
+ * If the running release lacks a timer's command, that is reported and the timer waits.
+ *
+ * Clock skew. `context.time` never goes backwards, and follows the median of the members' clocks. A member that commits
+ * alone trusts its own clock. If most clocks were ahead for over 5 s, cluster time stays ahead and runs 1 % slower
+ * until they catch up. Meanwhile, `status().problems` includes `clock-differs`. Delays still work, but `at` and
+ * `expiresAt` fire early.
+ */
 export function schedule(): CollectionKind<ReplicatedSchedule, ScheduleReader> {
   return { kind: SCHEDULE, create: (changes, expiries) => new ScheduleCollection(changes, expiries) };
 }

@@ -154,6 +154,9 @@ export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica
  * takes part in the cluster and serves clients. Closing it also closes its transport and journal. In Kubernetes, give
  * `statefulSet` instead of `id` and `members`.
  *
+ * Commands issued together are batched into one request and one log entry, which counts once towards
+ * `snapshotEveryEntries`.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unknown-option` when the option name `secret`, `tls` or `encryption` is misspelt;
  * other unknown options only cause a warning

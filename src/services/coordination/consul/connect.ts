@@ -43,6 +43,14 @@ export interface ConsulOptions extends ServerStoreOptions {
 /**
  * Opens a store on Consul, through its HTTP API.
  *
+ * - Up to 32 watches and lock waiters use blocking queries, which hold a connection each and see changes immediately. A
+ *   cancelled query counts for another minute, as it does on the agent. The rest are polled, 64 per request. A polling
+ *   round takes 0.2 s, plus 0.05 s per request.
+ * - A change under a watched prefix transfers all its entries twice.
+ * - Consul cannot limit a listing: `list` with a `limit` transfers all names under the prefix.
+ * - A store runs up to 16 calls and 8 deletions concurrently, and queues up to 10,000 of each. `callTimeoutMs` starts
+ *   when a call leaves the queue. Renewals are never queued.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized` or `wrong-server`
  */

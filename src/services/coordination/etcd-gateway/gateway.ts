@@ -38,6 +38,15 @@ const MAX_WATCH_REQUESTS = 1000;
  * that programs in other languages can use the store. The handler refuses cross-site requests from browsers. Without a
  * `token` any other client has access, so listen only on loopback in that case.
  *
+ * In JSON only:
+ *
+ * - Except in status and member list responses, headers have no `cluster_id`, `member_id` or `raft_term`.
+ * - `/v3/watch` and `/v3/lease/keepalive` read their whole body first. A body may contain at most 1,000 watch requests,
+ *   and all of them, including `progress_request`, are answered before the first event. `progress_notify` comes every
+ *   30 s, and `fragment` is ignored.
+ * - `etcdGateway` on a store client receives changes to all keys while a watch is open. Its range responses must fit in
+ *   one message.
+ *
  * @param store - an embedded store, from `openStore`, `connectStore`, `openStoreReplica` or `openStoreClient`
  * @throws InvalidOptionError
  * @throws QuorateError with code `not-supported` if the store is not an embedded store

@@ -69,6 +69,34 @@ const CLOSE_MS = 3000;
  * Serves etcd's gRPC API (KV, Lease, Watch, the status and the list of members) and its JSON gateway on one port, from
  * a member of an embedded store. All other methods answer `UNIMPLEMENTED`.
  *
+ * - A member's URL is the address on which it listens. For `0.0.0.0`, the URL uses the host at which the other members
+ *   reach it.
+ * - A member that listens only on loopback has no URL in the lists returned by members on other machines.
+ * - A member that is down keeps the URL that the answering member last listed for it. If there is none, it gets the
+ *   host `ID.invalid`.
+ * - Order. `created` responses arrive in request order. Each watch gets its events in revision order, with no gaps.
+ * - Progress notifications. The response to `progress_request` waits until every watch of the stream has been sent all
+ *   its events up to that revision. The revision covers all writes that were acknowledged before the request. An idle
+ *   watch with `progress_notify` gets the revision every 5 s.
+ * - Size. A response holds whole revisions, up to 1 MiB. A larger revision comes in one response, or in parts if the
+ *   watch asked for `fragment`.
+ * - Slow readers. Each stream queues about 1 MiB, or one larger revision. Later events come from the store's history.
+ *   If they have been compacted, the watch is cancelled with `compact_revision`.
+ * - Messages above 64 KiB share 256 MiB in each direction, separately for gRPC and JSON. When that buffer is full,
+ *   further messages wait, and a client that reads nothing for a minute is disconnected. A JSON watch must read a whole
+ *   response in that time.
+ * - Requests above 4 KiB are processed a few megabytes at a time, and wait in a queue for up to 30 s. Smaller requests
+ *   skip the queue. The server rejects further requests once 512 MiB of them, or 4,096 writes, are waiting.
+ * - Responses to writes and transactions are sent only once if they exceed 16 KiB. On a follower they must also fit in
+ *   one message between members (8 MiB). If one is lost or too large, the call still takes effect but returns `request
+ *   timed out`.
+ * - Every operation in a transaction reports the transaction's final revision. A 1 s lease is granted with exactly that
+ *   TTL. A watch from a negative revision starts at the current revision. Malformed requests get different error
+ *   messages.
+ * - Some transactions take extra reads: those that compare after a write, read at a revision, or compare leases with
+ *   `LESS` or `GREATER`. If the compared keys change 20 times meanwhile, the response is `UNAVAILABLE` (503) and
+ *   nothing is written.
+ *
  * @param store - a member of an embedded store, from `openStore` or `openStoreReplica`
  * @throws InvalidOptionError
  * @throws QuorateError with code `address-in-use` or `address-unavailable` if the server cannot listen, or

@@ -61,6 +61,19 @@ export const ACCESS_KEYS = 'servers username password token credentials nkey';
  * A session's TTL is rounded up to 1, 2, 5, 10, 15, 20 or 30 seconds; 1, 2, 5, 10 or 30 minutes; or 1, 6 or 24 hours.
  * Writes cannot be guarded by a lock, so send the lock's token with your writes to other systems.
  *
+ * After a crash of NATS 2.10 or newer, a deleted entry whose tombstone was removed rarely returns, because its value
+ * must be in an older 4 MB file than its tombstone, and the server must have compacted only the newer file. With a
+ * history, the entry has no such protection. An entry of a session that returns ends with that session, and a task runs
+ * again. A closed session can itself return for the rest of its TTL, without the entries that it deleted.
+ *
+ * The owners of locks notice a deleted bucket within two renewals. They do not notice that the entries were purged.
+ * Without the permissions for consumers, they also miss a new bucket that has already passed their last revision.
+ *
+ * - A listing takes one request for each entry, and for each tombstone. If a prefix has many tombstones and at most
+ *   1,000 entries, a process reads them only every 10 s. The server also sends the names of all keys up to the last `/`
+ *   of the prefix, so end prefixes with `/`.
+ * - A process has one connection, and a renewal takes up to three requests.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`;
  *   `not-supported` for a bucket whose settings would lose keys

@@ -22,6 +22,15 @@ export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & 
  * Opens a member that hosts a replicated store: listens on TCP, keeps its journal in files, and serves clients. It can
  * also run as the only member, for development.
  *
+ * - The default quota grows. With `openStore`, it starts at a quarter of the heap, and is never below the current size.
+ *   Beyond that, the member warns and raises it, up to 2 GiB, while the process uses less than three quarters of its
+ *   heap. Leases and old values may use free heap too. An explicit `maxBytes` is fixed. `openStoreReplica` cannot
+ *   measure the heap, so it defaults to 2 GiB.
+ * - Listings and watches are paginated at 1 MiB, so their size is unlimited. All pages of a listing show the same
+ *   revision. If that revision is compacted meanwhile, `list` starts over, and rejects with `unavailable` after five
+ *   attempts. The response to `transact`, or to a range request through an etcd gateway that runs on a client, must fit
+ *   in one message.
+ *
  * @throws whatever `openMember` from `quorate/state/node` throws
  */
 export async function openStore(options: OpenStoreOptions | InStatefulSet<OpenStoreOptions>): Promise<StoreMember> {

@@ -57,6 +57,13 @@ export interface PostgresOptions extends ServerStoreOptions {
  * server's clock decides when sessions expire. If a standby may take over, use synchronous replication. Otherwise the
  * standby can miss writes, and then issue their revision numbers again.
  *
+ * With a `url`, or a `database` on a `pg` pool, a write that is cancelled while it waits for a standby rejects with
+ * outcome `unknown`; with other pools it seems to succeed. While a commit waits, further writes reject with
+ * `unavailable` and are not sent, so connections do not pile up. For this the store reads `pg_stat_activity`.
+ *
+ * The server stops waiting for a row lock after four fifths of `callTimeoutMs`. That write rejects with `unavailable`
+ * and outcome `failed`.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `unknown-format` or
  *   `missing-package`

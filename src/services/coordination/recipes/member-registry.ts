@@ -28,6 +28,13 @@ const usedKeys = /* @__PURE__ */ sharedWeakMap<Membership, Set<string>>('usedKey
  *
  * Changes reach others by gossip, some time after the call has resolved, and two members may have different lists
  * meanwhile. All instances of one member share its 512 bytes of metadata. If you need more space, use a `Registry`.
+ *
+ * If two members list one address, the member that started last wins, unless it is draining and the other member is
+ * not. So a successor with a different name replaces a crashed member immediately.
+ *
+ * Once the store is closed or the member has stopped, `register` and `list` reject with `closed`. A loop over `watch`
+ * or `endpoints` then throws that error on a `Registry`, but simply ends on a `MemberRegistry`. Clients keep their last
+ * list. Between `leave()` and the next `join()`, a member's instances are invisible, and its lists are not updated.
  */
 export class MemberRegistry implements ServiceRegistry {
   readonly #membership: Membership;

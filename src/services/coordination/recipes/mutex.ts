@@ -14,6 +14,17 @@ export type MutexOptions = OwnerOptions;
  * it, but may keep running: send `token` with each write, and check it with a `Fence` at the resource.
  *
  * It is not reentrant: an owner that asks again waits for itself.
+ *
+ * On most engines, taking and releasing a free mutex cost one request each. A release wakes only processes that can
+ * continue. Handing over a mutex takes 4 messages, whether 2 or 1,000 processes wait; a semaphore's permit takes 13.
+ *
+ * A call that times out passes its place in the queue to the next call of its process, so an overloaded lock stays in
+ * use. Only calls that were waiting at the first timeout can inherit that place. Some calls cannot use it: a writer
+ * cannot take a reader's place, for example. After repeated timeouts, a later call may overtake up to 15 such calls,
+ * but never one without `timeoutMs` or `signal`.
+ *
+ * `tryLock` and `tryAcquire` read before they write, so a call that finds the lock busy blocks nobody. Taking a free
+ * lock this way costs one more request.
  */
 export class Mutex extends QueueLock {
   readonly #queue: Queue;

@@ -45,6 +45,9 @@ const WAITER_PREFIX = 'wait-';
  * may get a lost or released number soon afterwards. Ids that contain a time then stay unique only if the clocks of the
  * two processes differ by less than the time between the old owner's last id and the new owner's first id. After a
  * crash, that time is about `ttlMs`.
+ *
+ * Processes that ask concurrently need a few requests each, and together get the lowest numbers. If one of them dies
+ * meanwhile, the others skip one number until its `ttlMs` expires, unless no other is free.
  */
 export class NodeNumbers {
   readonly #store: CoordinationStore;

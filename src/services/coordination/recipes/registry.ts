@@ -39,6 +39,10 @@ export interface RegistryEndpointsOptions extends CallOptions {
 /**
  * A service registry: lists the processes that offer a service, with their addresses. An instance stays registered
  * until its process ends.
+ *
+ * - Clients skip and report invalid entries, such as the address `10.0.0.7:undefined`.
+ * - An address is listed once. If a process registers it twice, the last written registration wins. However, an active
+ *   registration always wins over a draining one.
  */
 export class Registry implements ServiceRegistry {
   readonly #store: CoordinationStore;

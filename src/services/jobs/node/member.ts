@@ -31,6 +31,15 @@ export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsO
  * clients. It can also run as the only member. A cluster of three members survives the loss of any one. With
  * `stopOnSignals`, workers drain before the member stops.
  *
+ * At `maxBytes`, `add` evicts the oldest done jobs. It evicts cancelled jobs instead once they make up three quarters
+ * of the done and cancelled jobs.
+ *
+ * Cancelled jobs are evicted only after a worker without `keep.dead` has polled their queue. Other jobs are never
+ * evicted.
+ *
+ * Queues that hold less than a sixteenth of the limit share a reserve of another eighth, so one backlog does not stop
+ * them, even if its stored errors take it beyond the limit.
+ *
  * @throws whatever `openMember` from `quorate/state/node` throws
  */
 export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobsOptions>): Promise<MemberJobs> {

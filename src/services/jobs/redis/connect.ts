@@ -33,6 +33,15 @@ export interface RedisJobsOptions extends RedisAccess, JobsOptions {
  * Set `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. This function warns if the server has
  * no append-only file or may evict keys.
  *
+ * At `maxmemory`, `add` evicts done jobs. If there are three times as many cancelled jobs, it evicts those instead,
+ * from a sample of each queue's oldest 50,000 dead jobs.
+ *
+ * Cancelled jobs are evicted only after a worker without `keep.dead` has polled their queue.
+ *
+ * - A claim costs one more lookup for each priority that has only delayed jobs.
+ * - A request that gets no response within 5 s is retried on a new connection, until `timeoutMs` expires. The wait
+ *   doubles with each retry, so that a large request can get through a slow link.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */

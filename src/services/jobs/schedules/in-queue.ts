@@ -37,6 +37,23 @@ export interface ScheduleStatus {
 /**
  * A handle for a schedule that this process takes part in running. It keeps the process alive until it is closed. With
  * `runBy: 'workers'` the handle holds nothing, and need not be closed.
+ *
+ * A definer whose definition differs from the stored one marks the schedule as contested, and any definer of the stored
+ * one removes the mark. If the mark stays for two minutes, the first definer stores its own definition, unless its
+ * `version` is lower. Definers that were running during a change do this only if the mark was removed before, so they
+ * keep following a script's change, or a canary that ran for under 30 seconds. While definers disagree, this costs
+ * about two writes for each poll.
+ *
+ * A definition replaces a stored schedule that is damaged. A schedule in a newer format is left alone. Both are
+ * reported, and `schedules()` shows them with a `problem`.
+ *
+ * While a queue is paused, a schedule with `missed: 'skip'` misses its slots; it notices the pause within 10 seconds.
+ * Other schedules keep adding jobs, as far as `overlap` allows.
+ *
+ * While a queue is full, the slot waits and `queue-full` is reported. After 30 seconds it counts as missed.
+ *
+ * If the clock jumps forward, the slots in between are missed. If it jumps backwards, no slot repeats: the schedule
+ * waits until the clock has caught up. Its definers report `clock-offset` if that takes more than 30 seconds.
  */
 export interface Schedule extends AsyncDisposable {
   readonly name: string;

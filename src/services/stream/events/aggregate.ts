@@ -113,6 +113,22 @@ const BACK_OFF = { backoffMs: 5, maxBackoffMs: 500 };
  * Event sourcing on a versioned stream: the records of a key are the history of one order, one account or the like. Any
  * number of processes may run commands for a key. Each call reads the stream, so no call uses an outdated state.
  *
+ * Commands for one key take turns within one `Aggregate` object, so make one for each process. Up to 10,000 commands
+ * can wait for a key, each for up to the streams' `timeoutMs`. A command takes two requests.
+ *
+ * SQLite has one connection, so pass `query` to every call inside a transaction. Without it, `load` and `readKey` still
+ * work until the transaction has used a stream with `query`. Other calls wait for the transaction, and cause the
+ * warning `sqlite-blocked`.
+ *
+ * - A snapshot is only a cache. It is ignored if it is damaged, has another `schemaVersion`, or does not end with a
+ *   record that the stream has, as after a deletion or a restore. Lost records, a deleted stream and failures of the
+ *   store are reported, and fail no command.
+ *
+ * With `query`, `execute` sees earlier commands of that transaction, and uses no other connection. Its `position` is
+ * `null`: call `load` after the commit to get one. It reads no stored snapshots, so the first call for a key in a
+ * process reads all its events. If the transaction cannot see another writer's events (`REPEATABLE READ`), it throws
+ * `conflict`: begin the transaction again.
+ *
  * @typeParam Written - the events as they are appended
  * @typeParam Event - the events as parsed by the stream's schema
  */

@@ -92,6 +92,11 @@ export interface ProjectionStatus {
  * is built from the start of the stream while readers still use the old version. Processes that only read also create a
  * `Projection`, to find out which version to read.
  *
+ * If its database is restored or lost, a version stops being ready as soon as a writer detects the loss. It is ready
+ * again once it has caught up. Meanwhile `current()` gives a lower version that is ready and runs, or `null`. A reader
+ * can detect the loss itself with `new Projection(events, 'totals', { database })`, which costs a query for each
+ * version in each call.
+ *
  * @typeParam Written - the events as they are appended
  * @typeParam Event - the events as parsed by the stream's schema
  */

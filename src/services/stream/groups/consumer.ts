@@ -56,6 +56,27 @@ export interface ConsumerStatus {
 /**
  * One process of a consumer group. It continues after each failure until it is closed, and keeps the process alive.
  * Made by `consume`.
+ *
+ * The position is stored every 100 ms, up to the first record that is not finished. The records that have overtaken it
+ * are stored every second, except on Kafka.
+ *
+ * After a record has crashed its process twice, a consumer handles one record at a time for up to 30 s. A lost lease
+ * counts as a crash. Other failed attempts are counted in memory.
+ *
+ * - With `database`, a restored database continues from its own positions, with a warning, even while a consumer is
+ *   running. A database without positions begins at `from`, and skips nothing that the group has yet to handle. Both
+ *   leave out only the ranges that `seek` has skipped (the last 16 of each partition).
+ * - Restoring a database does not roll back dead letters. A `replayDead` since the backup cannot be repeated, and a
+ *   consumer warns of that. A record that became a dead letter after the backup is applied once, by the consumer or by
+ *   a replay. It keeps a row in the positions table.
+ * - Without a consumer in the same `Streams`, `status` and waits see a copy of the positions, which can be wrong after
+ *   a restore. Pass `GroupOptions` to ask the database: `orders.group('revenue', { database })`. Without that option,
+ *   `status` also uses the copy if the database takes over 250 ms.
+ * - A consumer reads about 30 MiB ahead of its handlers, however many partitions it has. Beyond that, a partition with
+ *   records that wait for a retry keeps up to 11,000 records or 3.5 MiB in memory, and so does each partition on Kafka.
+ *
+ * A crash while a dead letter is written can duplicate it if the next owner comes more than two minutes later, or on
+ * Kafka. With `database`, that happens only if the letter was replayed or dropped meanwhile.
  */
 export class Consumer implements AsyncDisposable {
   /** The consumer's group, for the lag, dead letters, `untilCaughtUp`, `pause` and `seek`. */

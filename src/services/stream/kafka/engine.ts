@@ -42,6 +42,27 @@ export interface KafkaStreamsOptions extends StreamsOptions {
  *
  * Streams on Kafka cannot be versioned and do not deduplicate by id. Set retention with Kafka's own tools.
  *
+ * A wrapper around `consumer` should pass on `partitionAssigners`, through which quorate reaches the brokers. Otherwise
+ * the client counts as wholly wrapped, and each reader joins a group `STREAM.reader:RANDOM`. Such a reader polls ten
+ * times a second, needs the leaders of all partitions, and relies on the client to leave out aborted records.
+ *
+ * A consumer whose partitions all keep failing outside the handler leaves the group for one to eight minutes, provided
+ * that the group has consumers in other processes.
+ *
+ * Reading. Readers share one fetch for each broker, and each consumer has two connections to its group's coordinator.
+ *
+ * In a compacted topic, the data `null` with a key is written as a tombstone, which deletes that key. Elsewhere it is
+ * the JSON text `null`. Without the ACL `DescribeConfigs`, it stays JSON. On brokers that lack this request, it is a
+ * tombstone only once the same `Streams` has read one, for example while copying a topic. Both cases cause a warning.
+ * With `format: 'bytes'`, `null` is always a tombstone.
+ *
+ * Each new fencing token is higher than the stored one, and at least the time in microseconds. So tokens keep
+ * increasing even if Kafka has lost the metadata, as long as the clocks are about right.
+ *
+ * A partition without a leader does not stop running consumers of the others, nor `read` with `partition`. Calls that
+ * cover all partitions, such as `status`, wait for it. While Kafka reports the missing leader, kafkajs cannot open that
+ * topic, join its groups, or list topics.
+ *
  * @throws InvalidOptionError
  */
 export function kafkaStreams(options: KafkaStreamsOptions): Streams {

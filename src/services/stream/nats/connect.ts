@@ -38,6 +38,38 @@ export interface NatsStreamsOptions
  *
  * NATS acknowledges an append before it is on disk. In a cluster, pass `replicas: 3`.
  *
+ * If you delete the newest message of a key by hand, an aggregate with a snapshot of the key reports that. A process
+ * that opens the stream warns with `state-damaged`, if the message was in the last page of its partition (up to 1,000
+ * messages) and no erasure followed.
+ *
+ * A header's value is written as a JSON string if it is empty, begins with `"`, has leading or trailing whitespace, or
+ * has a line break or `Nats-` in it. A name that has `Nats-` in it, or begins with `Quorate-`, has `~` for each `-`.
+ *
+ * Only quorate may publish to a versioned stream. There the subject ends with the key, in which each byte other than
+ * letters, digits, `_` and `-` is `=` and two hex digits. Records of one key that are appended together are one
+ * message.
+ *
+ * - `Quorate-Version`: the version of the last record in the message.
+ * - `Quorate-Previous`: the sequence of the previous message of the key, or 0.
+ * - `Quorate-Records`: the number of records, if above 1. Each has these fields, joined by NUL: number of headers, id,
+ *   data, name, value….
+ * - `Quorate-Id`: with replicas: the id. `Nats-Msg-Id` then names the previous message, so that only one message can
+ *   follow it.
+ * - `Quorate-Erased`: the tombstone of an erased key.
+ * - A process has 2 connections. While it follows a stream, it asks for the state of each partition once per `pollMs`.
+ * - A consumer that keeps up makes about five API requests for a record that arrives alone. A read of more than 32
+ *   messages creates and deletes a JetStream consumer, which in a cluster involves all servers.
+ * - An append to a versioned stream takes two round trips.
+ * - `erase` takes two requests for each message of the key.
+ *
+ * If the account requires `max_bytes`, each partition gets twice its share of `maxBytes`, plus 4 MiB, so records below
+ * about 200 bytes are dropped before `maxBytes` is reached. A stream without `maxBytes`, such as one of dead letters,
+ * gets 32 MiB plus 4 MiB for each partition, and then refuses appends. Versioned streams are refused with
+ * `not-supported`.
+ *
+ * Sizes are estimated: a stream keeps `maxBytes`, and up to 70 bytes more for each record. NATS adds about 150 bytes to
+ * each message.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `not-supported` or
  *   `missing-package`

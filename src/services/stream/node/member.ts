@@ -37,6 +37,20 @@ export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, St
  * serves clients. It can also run as the only member. A cluster of three members survives the loss of any one. With
  * `stopOnSignals`, consumers drain before the member stops.
  *
+ * A member holds up to 32 MB of recent ids, 50 to 100 bytes for each key, and an index of about 0.4 MB for each GB of
+ * records. It keeps up to 128 segment files open, and reads none of them at startup.
+ *
+ * The directory has the journal, and beside it files that end with `.records`. A file is named by its stream's number,
+ * its partition and its first position, and is the same on all members. A record takes 35 bytes of overhead, and 59 in
+ * a versioned stream. `synced.records` says how far the files are durable, and the manifest `synced-INDEX.records`
+ * lists those of the last snapshot.
+ *
+ * A member scans all its files for damage at about 1 MB a second, with 20 s between scans.
+ *
+ * Retention, `trim` and `delete` free whole files, after a snapshot. That takes about 10 s if the files are larger than
+ * the snapshot or the disk is nearly full, and otherwise up to an hour. The journal keeps its own copy of recent
+ * records until later writes displace it.
+ *
  * @throws QuorateError with code `journal-missing-file` if the cluster has one member, and all files of its records
  * are missing; whatever `openMember` from `quorate/state/node` throws
  */

@@ -37,6 +37,22 @@ const GROUPS_POLL_MS = 1000;
  * their offsets. Set `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. This function warns if
  * the server has no append-only file, or evicts keys.
  *
+ * - up to about 200 bytes for each record with your own id, for seven days. A stream remembers the last 262,144, in
+ *   about 50 MiB: three hours at 24 per second. With a lower `maxBytes` it remembers one per 200 bytes of that limit,
+ *   and at `maxmemory` it evicts more, but it always keeps the last 16,384. `deduplicationWindowMs` in
+ *   `stream.status()` is the current deduplication window;
+ * - `stream:NAME:PARTITION`: stream; the records.
+ * - `stream:NAME`: hash; `format` (1), the options, the bounds of each partition, the index of versions, hashes of
+ *   records with your own ids.
+ * - `stream:NAME:ids:0`, `stream:NAME:ids:1`: hash; recent ids.
+ * - `streams`: sorted set; the names. Appends are announced on the channel with this name.
+ * - Those of the store: groups, under `stream/` and `shards/`. Redis's own consumer groups are not used.
+ *
+ * `XRANGE quorate:stream:orders:0 - +` shows the fields `time`, `bytes`, `id` and `data` (JSON), and `key`, `version`
+ * and `headers` (JSON) where a record has them. The id of an entry is its offset, a hyphen, and the bytes of the
+ * partition up to it. Other programs may read these keys. They must not add entries: appends then fail with
+ * `wrong-server`.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */

@@ -74,6 +74,30 @@ function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'da
  * Creates streams in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or a newer version. Records can be appended
  * inside your own transaction, with the option `query` of `append`. This call sends no request.
  *
+ * - `_streams`: the name, id, layout and limits of each stream.
+ * - `_partitions`: the first and the next offset of each partition, by `part`: the id of its stream, `/` and its
+ *   number.
+ * - `_records`: the records, by `part` and `place` (the offset); `data` and `headers` are JSON.
+ * - `_pending`: records of your transactions that have no offset yet.
+ * - `_versions`: the version of each key and id of a versioned stream; -1 for an erased key. Also the ids that you gave
+ *   to trimmed records.
+ * - `_positions`: the positions for exactly once; with another `prefix`, name it in the option `table` of `consume`.
+ * - `_head`, `_sessions`, `_entries`: the groups, unless you pass `store`.
+ * - A trimmed record with your own id is still recognized by its id, key and data, until seven days after its append.
+ *   Each takes about 400 bytes, which `maxBytes` does not count. Later trims free that space. A stream remembers the
+ *   last 1,048,576, or one per 400 bytes of a lower `maxBytes`. Each partition has an equal share, and at least 16,384.
+ *   `deduplicationWindowMs` in `stream.status()` is the current deduplication window.
+ *
+ * An id is deduplicated for at least two minutes, so the row of a younger record stays after a trim, until a later trim
+ * or sweep. In a stream without retention, such as a dead letter stream, that row keeps only its id and a hash.
+ *
+ * On PostgreSQL an append takes one statement, or two in a versioned stream. An append needs a transaction of about a
+ * dozen statements after a version conflict, a duplicate id in a versioned stream, or an append with `query`; on the
+ * other databases it always does.
+ *
+ * If an append waits for a key that a transaction has locked, later appends from that process wait behind it, to keep
+ * their order. A waiting aggregate command blocks nothing else.
+ *
  * @throws InvalidOptionError
  */
 export function sqlStreams(options: SqlStreamsOptions): SqlStreams {

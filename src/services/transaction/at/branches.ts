@@ -48,6 +48,26 @@ export interface AtOptions extends LogOptions {
  * transaction ends, others can read these rows but cannot change them.
  *
  * For PostgreSQL, MariaDB, MySQL and SQLite. Only changes of installed tables are undone.
+ *
+ * In MariaDB and MySQL, each undo checks for lost triggers and new cascades, and warns with `inexact-undo`, naming the
+ * transaction and the table. With `strict`, it refuses to undo an insert or a key update while other rows refer to that
+ * row through a cascading foreign key. An install that replaces lost triggers also warns.
+ *
+ * That check covers the default database, and those in which this process has used an installed table. It needs
+ * `TRIGGER` on the database, granted directly to the user, and warns without it. It cannot see a cascade that was
+ * dropped again before the undo.
+ *
+ * - PostgreSQL runs no triggers with `session_replication_role = replica`. A branch then warns, or throws with
+ *   `strict`.
+ * - If a MariaDB or MySQL `timestamp` falls in the repeated hour at the end of daylight saving time, the undo runs in
+ *   UTC. Your triggers see that time zone.
+ *
+ * Without `ALTER`, `install` drops and recreates its tables and triggers, and warns. Do not run branches while it does
+ * so. It also warns if changes cascade to a table that the user has no permission to install. With `strict`, both fail
+ * with `no-permission`.
+ *
+ * - If a column is missing and a new one has its position, `install` treats it as renamed. In MariaDB and MySQL, call
+ *   `install` between dropping the last column and adding one of the same type.
  */
 export class AtBranches {
   readonly #database: Database;

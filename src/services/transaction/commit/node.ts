@@ -75,6 +75,13 @@ export interface CommitNodeStatus extends Omit<NodeStatus, 'admitted'>, CommitSt
  *
  * Use it for changes to several databases or services that support a prepare phase. If one of them does not, use a
  * saga. If all data is in one database, use that database's transactions.
+ *
+ * Any call times out if its node cannot rule out that another attempt has committed. In two-phase commit, that happens
+ * when a participant is unreachable and no other participant's vote rules out a commit. A `read-only` vote does not
+ * rule it out, and neither does a `no` from a participant that has ever voted `read-only`.
+ *
+ * Each node remembers only its last 10,000 transactions, including those for which it was only an acceptor. Aborts and
+ * read-only votes may leave no record, and a change of protocol loses all records.
  */
 export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDisposable {
   readonly #options: ResolvedCommitNodeOptions;

@@ -8,13 +8,29 @@ import { checkStore, type TransactionStore } from '../store/store.js';
 import type { AnySaga } from './saga.js';
 import { sharedTurn } from './outcome-queue.js';
 
-/** Options of `openCoordinator`. `onError` gets errors of the store, and errors with code `needs-attention`. */
+/**
+ * Options of `openCoordinator`. `onError` gets errors of the store, and errors with code `needs-attention`.
+ *
+ * - Without an `id`, an equal value counts as a redelivery. After the first event or timeout of a name, a new value is
+ *   accepted only once the saga has selected that name. An event with neither `id` nor value counts again after an
+ *   event of another name.
+ * - A saga that ends with unread events reports them to `onError`, or warns if it has not called `select`. The check is
+ *   skipped if it commits within a second and has never waited for an event.
+ * - An XA step also stores step results, so that another process can continue.
+ * - Up to 100 concurrent writes to the table share one commit.
+ * - `operator.count()` reads all unfinished sagas.
+ * - An idle coordinator writes nothing.
+ * - When an embedded app's saga quota is full, the oldest finished sagas lose their step results, and then their long
+ *   inputs and their events' values. Ids and results stay until `keepMs`, so a repeated `run` or `send` gets the same
+ *   answer.
+ */
 export interface CoordinatorOptions extends ReportOptions {
   /** Where transactions are kept. Coordinators that share a store take over the transactions of one that died. */
   readonly store: TransactionStore;
   /**
-   * Sagas to run from the moment the coordinator opens. Prefer `work`, which lets the program finish starting first.
+   * Sagas to run from the moment the coordinator opens.
    *
+   * @deprecated Use `coordinator.work`, which lets the program finish starting first.
    * @defaultValue none
    */
   readonly transactions?: readonly AnySaga[];

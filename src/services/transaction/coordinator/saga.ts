@@ -296,6 +296,14 @@ export type AnySaga = Saga<any, any>;
  * After a crash it runs again with the stored results of its steps, so it must be deterministic: put all waiting, side
  * effects and values that vary between runs inside steps.
  *
+ * - Errors that clear up during a rolling deploy are retried, although the error table calls them final:
+ *   `unknown-function`, `unknown-command`, `command-unavailable` and `version-differs`.
+ * - While a wait is open, the function may await a computation for a second. After that, it counts as waiting.
+ * - In a replay, the function gets a stored copy of a step's error. A class in the option `errors` keeps all its plain
+ *   fields. Any other error keeps its message, causes, `details` and fields such as `code`, but loses requests,
+ *   headers, objects and fields whose names suggest a credential. If the function then skips a step that it had begun,
+ *   the transaction needs attention.
+ *
  * @param name - the name under which transactions are stored; do not change it
  * @throws InvalidOptionError
  */

@@ -71,6 +71,14 @@ const RECORD_PARSERS: ParsersByType<WithoutOptionalFields<PaxosCommitRecord>> = 
  * Paxos Commit, for the option `protocol` of a `CommitNode`: no transaction waits for a node that has failed, as long
  * as a majority of the acceptors works. That costs one message delay more than two-phase commit, and more messages.
  *
+ * To detect a loss, each transaction records the identity of every acceptor's journal, as last seen by its coordinator.
+ * A loss can go unnoticed if:
+ *
+ * - the transaction began before the coordinator had heard from that acceptor, as in the first round trip after
+ *   connecting;
+ * - the coordinator also restarted, and you called `commit` again;
+ * - a node in the transaction has a shorter `leaderTimeoutMs` than the coordinator.
+ *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function paxosCommit(

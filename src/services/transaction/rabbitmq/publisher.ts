@@ -59,6 +59,9 @@ export interface RabbitMqTarget<Body = unknown> extends AsyncDisposable {
  * Lets an outbox feed RabbitMQ: `outbox.relay(toRabbitMq(connect, { queue }))`. Messages are persistent, and count as
  * sent once a queue has them. It connects with the first message, and again after each failure.
  *
+ * A broker that is short of memory or disk space blocks publishers. The sender then stops publishing, and the timeout
+ * error gives the reason. After any other timeout, it opens a new connection.
+ *
  * @throws InvalidOptionError
  */
 export function toRabbitMq<Body = unknown>(

@@ -95,6 +95,18 @@ const MANUAL_SETTLEMENT = 'by hand';
  * can then commit it even after a crash, and keeps its locks until the decision. For PostgreSQL, MariaDB and MySQL.
  *
  * Readers may see one branch committed before another. To prevent that, readers must lock the rows that they read.
+ *
+ * - Branches that wait for rows leave one pooled connection free, so that the transaction holding those rows can
+ *   finish. Further branches queue in the process. A branch that must use the last connection waits only 20 ms for a
+ *   row (1 s in MariaDB and MySQL), and then retries.
+ * - Name lengths are limited in MariaDB and MySQL: 64 bytes for the transaction id, and 63 for the coordinator and the
+ *   step together. A UUID leaves 27 for the step. PostgreSQL allows 189 bytes for all three. A non-ASCII character
+ *   takes 6 bytes or more. The counter that a saga adds to a repeated step does not count (in PostgreSQL, if the
+ *   coordinator is a lowercase UUID). Longer names fail with `invalid-option` before any work is done.
+ * - In MariaDB and MySQL, a prepared branch belongs to its connection. Up to `maxKept` (4) pooled connections wait 100
+ *   ms for the decision; others are closed, which is slower. Keep `maxKept` below the pool size.
+ * - If a coordinator's machine stops while a connection holds a prepared branch, the branch stays locked until the
+ *   database drops the connection (`wait_timeout` or `KILL`).
  */
 export class XaBranches {
   readonly #fence: BranchFence;

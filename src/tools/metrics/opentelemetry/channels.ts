@@ -75,6 +75,14 @@ const STEP_SPAN_NAMES = { run: 'step', cancel: 'compensate', confirm: 'confirm' 
  * - `continueAsNew` keeps the trace, but an endless saga begins a new one every 100 runs. A worker also begins a new
  *   trace if the process that started the saga did not trace, or crashed before it stored the trace.
  *
+ * The spans of jobs have OpenTelemetry's messaging attributes and `quorate.job.attempt`. The `traceparent` is stored
+ * with the job and its children. A job without one, such as a scheduled job, begins a new trace at each attempt.
+ * Without a subscriber, nothing is stored.
+ *
+ * The spans of streams have OpenTelemetry's messaging attributes, `quorate.stream.offset` and `quorate.stream.attempt`.
+ * The trace is stored in the header `traceparent`, unless the record has one already. A record without it begins a new
+ * trace at each attempt. `read` makes no spans.
+ *
  * @returns a function that stops the tracing
  * @throws InvalidOptionError
  */

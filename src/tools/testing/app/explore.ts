@@ -73,6 +73,16 @@ const RANKS: Readonly<Record<PointFault, Partial<Record<FaultPhase, number>>>> =
  * under a lock, each timer, and both sides of each write to the app, SQL statement and call of a {@link fake}. Any
  * remaining runs inject faults at later visits of the same points, first at those that follow different calls.
  *
+ * Delayed jobs and schedules keep running during a long recovery. If that alone makes your scenario fail, as when it
+ * expects that a reminder was not sent yet, `exploreFaults` warns and stops waiting for long leases and backoffs.
+ * `longRecoveries` counts those runs.
+ *
+ * Most of the time that `withFaults` waits for a recovery is skipped, and does not count against `timeoutMs`.
+ *
+ * Among later visits, those that follow different calls, such as another kind of request, come first.
+ *
+ * If a run has a long retry, its replay also runs the scenario without the fault, and then again with it.
+ *
  * @param scenario - creates its fakes, calls `openTestApp`, does its work in `withFaults`, and throws if the result is
  *   wrong
  * @throws the scenario's first error. Its message names the fault, the work that ran twice, and the option that replays

@@ -26,6 +26,27 @@ const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state sagas program d
  * The database has one session, so transactions run one at a time. A transaction that awaits another connection fails
  * the test with code `not-supported`.
  *
+ * - The pool never reuses a connection, so a `SET` applies only to its own client. Put common settings in
+ *   `pool.on('connect')`. All connections share temporary tables and SQLite's pragmas.
+ * - `LISTEN` on the `pool` gets no notifications.
+ * - A materialized view is not restored between runs. If your program refreshes one, also refresh it at the start of
+ *   the scenario.
+ * - Leases and quorate's timeouts nearly stand still while a transaction blocks other processes.
+ *
+ * The database's time is virtual. SQLite's `random()` is not, nor is a column's default timestamp in SQLite's
+ * `RETURNING` clause.
+ *
+ * A few values still differ between runs: generated keys, randomized signatures such as ECDSA, and the HTTP `Date`
+ * header. So do the ids of `nanoid` and uuid's `v7` if you also call them while no test app is open.
+ *
+ * While idle time is skipped, leases and the polls of quorate stand still. So old jobs and records may be removed late,
+ * and outside `withFaults` a dead process may keep a lock with a `ttlMs` of minutes for longer. A short `setInterval`
+ * or schedule prevents skipping, which makes a takeover of an hour take seconds in each run. So does a held lock with
+ * such a `ttlMs`.
+ *
+ * In `node:test`, a test that times out stops its test app or `exploreFaults` only if you call them before the test's
+ * first `await`. Otherwise, close the test app in `afterEach`, and abort the `signal` of `exploreFaults` there.
+ *
  * @throws InvalidOptionError
  * @throws whatever `main` throws
  */

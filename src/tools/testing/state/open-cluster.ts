@@ -17,6 +17,10 @@ import { World } from './world.js';
  * without sockets or files. Awaiting a call advances the clock until the call settles. The same seed gives the same
  * run. Resolves once the cluster is ready.
  *
+ * - Idle time is skipped. After five election timeouts without a command, call or fault, the clock jumps ahead.
+ *   Heartbeats and session keep-alives are skipped, so an idle month costs about as much as three minutes of
+ *   heartbeats. Timers on `clock` still fire on time.
+ *
  * @param definition - what `defineState` returned
  * @throws InvalidOptionError
  */

@@ -29,6 +29,21 @@ export type FetchHandler = (request: Request) => Response | Promise<Response>;
  * If the handler throws, the client gets status 500 without the error's text. The error goes to `onError` or `log`,
  * unless the client has disconnected. A request whose URL would change when parsed, such as `/a/../b`, gets 400.
  *
+ * - Paths: the handler sees the path that was sent, without the prefix at which Express mounts it. The path rules of a
+ *   reverse proxy therefore still apply. A path with a backslash, `#`, or a `.` or `..` segment gets 400, as do an
+ *   invalid `Host` header and the `TRACE` method. `OPTIONS *` gets 204.
+ * - Headers set by middleware are kept. The handler's headers override them, except that `Set-Cookie` and `Vary` are
+ *   appended. A response from `fetch` loses `Content-Encoding: gzip`, `deflate` or `br`, since its body is already
+ *   decoded. The same goes for `zstd`, in versions of Node.js that decode it.
+ * - Streaming: response headers are flushed immediately, even if the body has produced no data yet.
+ * - Unread bodies: up to 8 MiB of the request is drained after the response, to keep the connection alive. A client
+ *   that sends more has 2 s to read the response, and is then disconnected. Over HTTP/2, only its stream is closed,
+ *   once the whole response has been sent.
+ *
+ * Behind a body parser that keeps no raw bytes, text, JSON and flat forms are serialized again, which loses JSON
+ * whitespace and any digits beyond double precision. A number above 2^53 causes a warning. Reading any other kind of
+ * body fails, and the error is reported.
+ *
  * @throws InvalidOptionError
  */
 export function fetchListener(

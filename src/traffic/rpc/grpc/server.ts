@@ -194,6 +194,47 @@ function notGrpc(): Response {
  * Serves an RPC server over gRPC, and adds the standard health and reflection services. Methods with a `.proto` file
  * support Protobuf. All methods support `application/grpc+json` and `application/grpc+msgpack`.
  *
+ * Over HTTP and gRPC, messages above 64 KiB share a budget of 256 MiB in each direction. One connection can fill three
+ * quarters of the space that the others leave. While another connection is waiting, the server ends a call whose
+ * request has stalled for 5 s, or whose client has read nothing for a minute.
+ *
+ * Over TCP, the space is the connection's send queue. Stream items wait once it holds about 4 MiB, which leaves the
+ * rest for calls. If a client's own queue is full, the call is retried until its deadline, and can go to another
+ * server.
+ *
+ * The response of a unary call is already in memory when its size is known, so unread responses may take up to 1 GiB
+ * before further ones wait. Values that handlers hold, and a flow-control window for each call (256 KiB over gRPC), are
+ * not counted. Bound those with `maxCalls` or the `limited` middleware.
+ *
+ * The descriptors of reflection are made from what `protobufjs` keeps, and differ from your files in these ways:
+ *
+ * - Each package is one file, such as `shop.proto`.
+ * - Comments, reserved names and numbers, and custom options are left out.
+ * - A `oneof` has its name in camel case.
+ * - Every edition is described as 2023, with its features on fields and enums.
+ *
+ * These limits also apply to the other protocols. A gRPC server's budgets are at least four times its
+ * `maxMessageBytes`.
+ *
+ * - 2,048 large requests are waiting: Further requests that would wait fail with `overloaded`.
+ * - A large request is being decompressed: It counts as the largest allowed message, up to a quarter of the budget.
+ * - A gRPC connection has a whole budget of unread responses: Its unary calls wait before their handlers run.
+ * - Unread responses exceed three budgets: Those without progress for 5 s are dropped: over HTTP and gRPC, only once
+ *   others have waited for 15 s.
+ * - They reach four budgets, or three on one connection: Further large responses wait. Over TCP they fail with
+ *   `reply-dropped` and the outcome `unknown`.
+ * - A whole budget of one method's responses waits: New calls of that method wait before their handlers run.
+ * - A handler changes a value that it returned, while it waits: The call fails with `overloaded` and the outcome
+ *   `unknown`.
+ * - A stalled call is ended: A request gets `overloaded`. An unread gRPC or HTTP response is reset, and reported to
+ *   `onError`.
+ *
+ * `httpHandler` and the etcd JSON gateway cannot see connections, so they count each request as one. `httpHandler` does
+ * not count responses up to 256 KiB, and its middleware sees a unary call end when the response begins.
+ *
+ * Over TCP, a response waits as a MessagePack copy. One that only a custom transport codec can encode fails with
+ * `reply-dropped` instead.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `address-in-use` if another process listens on the address, or `address-unavailable`
  * if this process cannot listen on it

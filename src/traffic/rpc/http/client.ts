@@ -89,6 +89,11 @@ export interface HttpClient {
  * Streams use JSON. Client streams need a `fetch` that can stream requests, as in Node.js; otherwise they fail with the
  * code `not-supported`. Browsers get no response until the whole request is sent.
  *
+ * - A call's timeout extends the default 30 s of `balancedFetch`, but not a `timeoutMs` that you gave it. The `fetch`
+ *   of Node.js waits at most 5 minutes for a response to start.
+ * - A gateway's own answers always have the outcome `unknown`. Its 502, 503 and 504 become `unavailable`, 413
+ *   `too-large`, 429 `rate-limited`, and all others `not-rpc`. An error after a redirect is `unknown` too.
+ *
  * @throws InvalidOptionError
  */
 export function httpClient(options: HttpClientOptions): HttpClient {

@@ -50,6 +50,25 @@ export interface HttpHandlerOptions extends LogOptions {
  *
  * Requests with `connect-protocol-version` or a Connect-only content type are served with the Connect protocol.
  *
+ * - The `onError` of `httpHandler` is called for bodies that a framework has already read, and for stalled responses.
+ *   Handler errors go to the server's `onError`.
+ *
+ * On the wire. The client sends the metadata `quorate-exact` and `quorate-parsed`, which a CORS policy must allow.
+ * `httpClient` also adds `; quorate=parsed` to the content type, for gateways that drop unknown headers. The server
+ * then marks the output as parsed, and lists its dates and bytes. It refuses other class instances. Callers such as
+ * curl get the parsed value alone, with dates as ISO strings. An HTTP request without a body has the input `undefined`.
+ *
+ * Turn that option on in clients first. They parse any output that a server has not parsed. A client without the
+ * option, or with Protobuf or a custom codec, parses the server's result again. If that would change the value, the
+ * call fails with `invalid-output`. Over HTTP, the server recognises such a client by an `Accept` header without
+ * wildcards. A unary JSON call without `timeout-ms` could be from any caller, so it gets such a value as
+ * `application/vnd.quorate.parsed+json`, which `httpClient` refuses with `not-rpc`. Other callers can send
+ * `quorate-parsed: plain` to skip this check. A gateway without the option must not forward `quorate-parsed`. A server
+ * without the option answers `unavailable` for an idempotency key whose response was stored with it.
+ *
+ * In three cases, `undefined` travels as it does without the option: if only one side has it, with Protobuf or a custom
+ * codec, and as an item of a client stream. A schema such as `z.string().optional()` still restores it.
+ *
  * @throws InvalidOptionError
  */
 export function httpHandler(

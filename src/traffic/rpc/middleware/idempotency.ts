@@ -103,6 +103,10 @@ function canonicalize(value: unknown): unknown {
  * A retry fails with `result-not-kept` if the server died during the first call, or if the response is a stream or too
  * large for the store. The items of client streams are not compared.
  *
+ * Without a store, a call that its caller cancels is aborted at once, and a retry gets that error. Do not change an
+ * output after you return it: the server copies only arrays and plain objects for a retry, up to 256 fields in all, and
+ * bytes up to 4 KiB.
+ *
  * @throws InvalidOptionError
  */
 export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middleware<CallContext> {

@@ -31,6 +31,11 @@ export interface LoggingOptions {
  * Middleware that logs each call when it ends, on servers and clients. Records omit inputs, outputs and all metadata
  * except the trace, since these may hold secrets.
  *
+ * On a server over HTTP, it does not see a connection that breaks in a response of up to 256 KiB, or in the buffered
+ * end of a larger one. Unless you wrap it, it also records calls that were refused before the middleware, with unknown
+ * methods as `unknown/unknown`. Without `logging`, the server warns once per method of `malformed`, `too-large` and
+ * `overloaded` refusals.
+ *
  * @param write - the function that gets each record, for instance `(record) => logger.info(record)`. If it returns
  * a promise that rejects, the process gets a warning.
  */

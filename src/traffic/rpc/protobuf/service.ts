@@ -45,6 +45,35 @@ export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptio
  * Values have the same form as with {@link protobufCodec}, except that an unset optional field is always missing, even
  * in proto2 and editions.
  *
+ * A value of another type is converted, so a handler can return a database row. You get one warning for each message
+ * type and kind of conversion.
+ *
+ * - Any: `null`, which is not sent.
+ * - A number: `'42'`, a bigint, a boolean, a decimal object. An integer drops a fraction of up to 10⁻⁸ of its value, as
+ *   in `Date.now() / 1000`.
+ * - `string`: a number, a boolean, an object with its own `toString`. A lone surrogate becomes U+FFFD.
+ * - `bool`: truthy and falsy values, such as 1 and 0.
+ *
+ * A value is rejected if converting it would change its meaning:
+ *
+ * - When it is sent: a number out of range, 19.99 or `NaN` for an integer, `'false'` for a `bool`, `null` in a list of
+ *   strings, an unknown enum name, an unknown number of a closed enum, two values in one `oneof`, a map key beyond 2⁵³
+ *   if your bundler left out the package `long`. The call fails as with any codec.
+ * - When it arrives (`malformed`): an integer beyond ±(2⁵³ − 1) without `int64: 'bigint'`, a string that is not UTF-8
+ *   (even in proto2), a missing `required` field, more than 100 levels of nesting.
+ *
+ * An object that sets the type's own fields is treated as the message itself: `{ fields: { a: { numberValue: 1 } } }`
+ * is the `Struct` `{ a: 1 }`. Its other keys are dropped with a warning. For a `Value`, `null` and `{}` mean "not set"
+ * and get a warning: send `{ nullValue: 0 }` and `{ structValue: {} }`. Everything nested in a plain value is treated
+ * as plain too. An object that would arrive empty is rejected, such as `{ minutes: 5 }` for a `Duration`.
+ *
+ * Unknown keys are skipped. If a key appears twice, the last one wins; a field that appears under both of its names is
+ * rejected. `httpClient` streams are newline-delimited ProtoJSON, so client and server must both use `protobufService`
+ * for them.
+ *
+ * The schemas of a `protobufService` follow Standard JSON Schema (`draft-2020-12` and `draft-07`), and describe the
+ * JSON that quorate writes. The OpenAPI document is generated from them.
+ *
  * @param name - the service's name with its package, such as `shop.Stock`
  * @throws InvalidOptionError
  */

@@ -49,6 +49,9 @@ export interface OpenApiDocument {
  * Creates an OpenAPI 3.1 document for services that `httpHandler` serves. A service from a `.proto` file is described
  * as a Connect API. The document does not cover middleware, such as authentication.
  *
+ * Schemas and their `$defs` become components, such as `math.sum.input`, and may be recursive. Outputs are described as
+ * handlers return them. Add `security` and your own error codes to the document yourself.
+ *
  * @param services - results of `defineService`, `protobufService` or `implement`
  * @throws InvalidOptionError if an option is invalid, or if schemas cannot be converted to JSON Schema. The message
  * lists those schemas
