@@ -19,8 +19,8 @@ export interface OptionCheck {
 
 /**
  * Warns once if the `members` option of a peer differs from this node's, or if this node's option has changed across a
- * restart. To detect this, messages and records carry a checksum of the member ids in the field `$members`, which
- * versions up to 0.2.0 ignore. A mismatch is not an error, since the quorums may still overlap.
+ * restart. To detect this, messages and records carry a checksum of the member ids in the field `$members`.
+ * Compatibility: versions up to 0.2.0 ignore it. A mismatch is not an error, since the quorums may still overlap.
  */
 export class MemberListCheck {
   readonly #node: MemberListCheckOptions;

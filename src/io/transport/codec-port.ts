@@ -42,9 +42,9 @@ export class CodecChannel extends LocalChannel {
 const warned = /* @__PURE__ */ new WeakSet<CodecChannel>();
 
 /**
- * Ignores the `codec` option of a channel, and warns unless that codec is only an optimization (`onlySavesTime`). Some
- * transports ignored the option in earlier releases. They must keep ignoring it, or peers on those releases could not
- * decode the messages.
+ * Ignores the `codec` option of a channel, and warns unless that codec is only an optimization (`onlySavesTime`).
+ * Compatibility: some transports ignored the option in earlier releases. They must keep ignoring it, or peers on those
+ * releases could not decode the messages.
  */
 export function ignoreCodec(channel: CodecChannel, codec: Codec | undefined, options: LogOptions): void {
   if (warned.has(channel) || channel.ownCodec !== null || (codec ?? channel.codec) === channel.codec) return;

@@ -11,8 +11,8 @@ import type { Stamped } from '../log/cluster-gate.js';
 
 const MIN_MSGPACK_BYTE = 0x80;
 /**
- * Marks a binary message that is prefixed with the sender's cluster id (a float64). Versions up to 0.2.0 cannot read
- * the prefix.
+ * Marks a binary message that is prefixed with the sender's cluster id (a float64). Compatibility: versions up to 0.2.0
+ * cannot read the prefix.
  */
 const WITH_CLUSTER_ID = 0x7f;
 
@@ -58,9 +58,9 @@ export class LogCodec<Message> implements Codec {
   }
 
   /**
-   * Writes a message in the binary format, or returns false to fall back to MessagePack. Older versions can read a
-   * cluster id only from MessagePack, so a message with a cluster id is binary only if `$compact` is set, which says
-   * that the receiver supports the prefix.
+   * Writes a message in the binary format, or returns false to fall back to MessagePack. Compatibility: older versions
+   * can read a cluster id only from MessagePack, so a message with a cluster id is binary only if `$compact` is set,
+   * which says that the receiver supports the prefix.
    */
   #writeBinary(message: Stamped): boolean {
     const { $clusterId, $compact } = message;

@@ -13,7 +13,7 @@ import { ClusterId, formatClusterId, type ClusterIdOptions, type ClusterStamp } 
 import { seeRecoveryGuide } from './log-errors.js';
 import type { MemberProblem } from './problems.js';
 
-/** The fields that a {@link ClusterGate} adds to a message. Versions up to 0.2.0 ignore them. */
+/** The fields that a {@link ClusterGate} adds to a message. Compatibility: versions up to 0.2.0 ignore them. */
 export interface Stamped {
   readonly $clusterId?: ClusterStamp;
   /** Whether the receiver is known to support the cluster id in the binary format of `LogCodec`. */
@@ -118,8 +118,8 @@ export class ClusterGate<Message> {
     senders.optionCheck?.compare(received, from);
     // Compare the initial member lists only during bootstrap. Later they may legitimately differ.
     if (this.id.final === undefined) this.#memberListCheck.compare(received, from);
-    // Record whether the sender supports cluster ids. A missing id proves an older version only on a replication
-    // message, since even current versions may omit it from an `introduction`.
+    // Record whether the sender supports cluster ids. Compatibility: a missing id proves an older version only on a
+    // replication message, since even current versions may omit it from an `introduction`.
     if (stamp !== undefined || senders.isFollower(message) || senders.isLeader(message))
       this.#recordContact(from, stamp);
     if (!stamp || this.id.final !== undefined) return true;

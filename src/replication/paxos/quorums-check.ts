@@ -22,7 +22,7 @@ function canonicalString(system: Part): string {
 
 /**
  * Warns once if a peer, or this node before a restart, used different quorums for the same voters. Nothing is refused,
- * since the quorums may still intersect. Versions up to 0.2.0 ignore the field `$quorums`.
+ * since the quorums may still intersect. Compatibility: versions up to 0.2.0 ignore the field `$quorums`.
  *
  * @param localChecksums - returns this node's checksums, or `undefined` for a message that should not carry them
  */

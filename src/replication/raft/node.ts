@@ -26,8 +26,8 @@ export interface RaftPeerStatus extends FollowerStatus {}
 export interface RaftQueues extends LeaderLogQueues {}
 
 /**
- * `LeaderLogNode`, typed as a plain emitter. This keeps the public type of {@link RaftNode} compatible with earlier
- * releases, in which it extended the emitter directly. The interface below adds the other methods.
+ * `LeaderLogNode`, typed as a plain emitter. Compatibility: this keeps the public type of {@link RaftNode} compatible
+ * with earlier releases, in which it extended the emitter directly. The interface below adds the other methods.
  */
 const Base = LeaderLogNode as unknown as new (
   options: ResolvedNodeOptions<unknown>,

@@ -48,7 +48,7 @@ export type SessionAnswer<Result = unknown> =
   | {
       readonly type: 'refused';
       readonly code: SessionRefusal;
-      /** A refusal that clients of the first version do not know; those clients use `code`. */
+      /** Compatibility: a refusal that clients of the first version do not know; those clients use `code`. */
       readonly reason?: SessionRefusal;
     };
 

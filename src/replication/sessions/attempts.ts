@@ -103,7 +103,7 @@ export class BatchedCalls implements RetriedCall {
   trackLate(request: LateRequest): void {
     let unreleasedCalls = this.#calls.length;
     const release = (): void => void (--unreleasedCalls === 0 && request.release());
-    // An older member refuses a batch with a single answer. The retry handles that refusal.
+    // Compatibility: an older member refuses a batch with a single answer. The retry handles that refusal.
     const answerList = new Promise<unknown[]>(
       (resolve) => void request.answer.then((all) => Array.isArray(all) && resolve(all)),
     );

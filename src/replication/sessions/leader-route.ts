@@ -33,7 +33,10 @@ import type { LeaderRouteOptions } from './route-options.js';
 /** The maximum number of remembered members, including former members. Far more than any cluster has. */
 const MAX_KNOWN_MEMBERS = 256;
 
-/** The maximum number of commands in a batch request. It is above the largest batch that a version 0.1 client sends. */
+/**
+ * The maximum number of commands in a batch request. Compatibility: it is above the largest batch that a version 0.1
+ * client sends.
+ */
 const MAX_BATCH_COMMANDS = 2048;
 
 /**
@@ -85,8 +88,8 @@ function clockOf(requests: Requests): Clock {
 }
 
 /**
- * Serves a batch from a version 0.1 client that uses `inBatches`. The answer `send-alone` makes the client resend that
- * command separately.
+ * Compatibility: serves a batch from a version 0.1 client that uses `inBatches`. The answer `send-alone` makes the
+ * client resend that command separately.
  */
 function proposeEach(log: ReplicatedLog, commands: readonly unknown[]): Promise<unknown[]> {
   if (commands.length > MAX_BATCH_COMMANDS) throw noBatchesError();

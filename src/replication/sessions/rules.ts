@@ -12,7 +12,9 @@ import { QuorateError } from '../../base/core/errors.js';
  *    unless another session has expired.
  */
 
-/** The rules of the first release. They must never change, because existing logs are replayed with them. */
+/**
+ * Compatibility: the rules of the first release. They must never change, because existing logs are replayed with them.
+ */
 export const FIRST_RULES = 1;
 
 /** The newest rules that this release supports. */

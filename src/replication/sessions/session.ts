@@ -50,9 +50,9 @@ export interface Session<Result = unknown> extends AsyncDisposable {
    * `maxOutstanding`.
    *
    * @throws SessionExpiredError when the log has forgotten the session: open another one. With outcome `unknown` when
-   *   an earlier attempt at this command may have been applied. A log with the session rules of the first build of
-   *   0.1.0 (see `sessionRules`) may forget sessions that are in use: this session is then reopened, and only a command
-   *   with an unknown outcome rejects
+   *   an earlier attempt at this command may have been applied. Compatibility: a log with the session rules of the
+   *   first build of 0.1.0 (see `sessionRules`) may forget sessions that are in use: this session is then reopened, and
+   *   only a command with an unknown outcome rejects
    * @throws QuorateError with code `result-not-kept` when the command was applied, but its result is too large or
    *   cannot be encoded
    * @throws QuorateError with code `already-answered` and outcome `unknown` when another client uses the session; the

@@ -52,8 +52,8 @@ export interface SessionMachineStatus {
   /** The log's time, derived from the timestamps of its commands, in milliseconds since the Unix epoch. */
   readonly logTimeMs: number;
   /**
-   * The version of the log's session rules, currently 2. Absent under the rules of the first build of 0.1.0: see
-   * `sessionRules`.
+   * The version of the log's session rules, currently 2. Compatibility: absent under the rules of the first build of
+   * 0.1.0: see `sessionRules`.
    */
   readonly rules?: number;
   /** The limits in force at this point of the log. */
@@ -375,7 +375,7 @@ function addToBatch<Result>(batch: Batch<Result>, command: CommittedCommand, cac
 }
 
 function openedAnswer({ rules, limits }: SessionTable, session: SessionState | null): SessionAnswer<never> {
-  // The session table is full. The code is `overloaded` because clients of the first release do not know
+  // The session table is full. Compatibility: the code is `overloaded` because clients of the first release do not know
   // `too-many-sessions`; they retry until a slot is free.
   if (session === null) return { type: 'refused', code: 'overloaded', reason: 'too-many-sessions' };
   const { number, lowest, results } = session;

@@ -36,8 +36,9 @@ export class ChangeLog {
   /** Set while the query of a watch runs. */
   reads: ReadTracker | null = null;
   /**
-   * Set while a command runs from a log of calls, where every member runs it, and it must behave as in older versions.
-   * In particular, byte arrays are then passed without copying, because such a command may modify them in place.
+   * Compatibility: set while a command runs from a log of calls, where every member runs it, and it must behave as in
+   * older versions. In particular, byte arrays are then passed without copying, because such a command may modify them
+   * in place.
    */
   sharesBytes = false;
   /**

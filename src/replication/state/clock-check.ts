@@ -140,7 +140,8 @@ export class ClockCheck {
   async #measureOffset(member: NodeId): Promise<number | null> {
     const { time, timeOf } = this.#options;
     const sentAt = time.localTime();
-    const memberTime = await timeOf(member).catch(() => null); // the member may be down, or run an older version
+    // The member may be down. Compatibility: an older version does not answer.
+    const memberTime = await timeOf(member).catch(() => null);
     if (typeof memberTime !== 'number' || !Number.isFinite(memberTime)) return null;
     return memberTime < sentAt ? memberTime - sentAt : Math.max(memberTime - time.localTime(), 0);
   }

@@ -32,7 +32,8 @@ export class CommandRequests implements Proposer<CallResult> {
     this.#clock = clock;
     const checkAnswers = (answers: unknown): CommandAnswer[] => {
       if (Array.isArray(answers)) return answers as CommandAnswer[];
-      return this.#onBatchError(noBatchesError()); // an older member treats a batch as one unreadable command
+      // Compatibility: an older member treats a batch as one unreadable command.
+      return this.#onBatchError(noBatchesError());
     };
     this.#batcher = new Batcher({
       propose: (command, options, call) => proposeAttempt(route, command, options, call),

@@ -142,8 +142,8 @@ export class ReplicaMaintenance {
   }
 
   /**
-   * Asks a member whether it still wants the state version that it announced. A member on quorate 0.2 answers `null`,
-   * which only shows that it is running.
+   * Asks a member whether it still wants the state version that it announced. Compatibility: a member on quorate 0.2
+   * answers `null`, which only shows that it is running.
    */
   async #confirmsAnnouncedVersion(member: NodeId): Promise<boolean> {
     const answer = (await this.peers.ask(member, READ, { timeoutMs: POLL_MS })) as ReadAnswer;

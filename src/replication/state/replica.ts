@@ -45,8 +45,8 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
   /**
    * What the log holds. `updates`: the changes that commands made, as soon as all members support this format. `calls`:
    * the calls themselves; each member runs them, so commands must be deterministic and never change. One member with
-   * `calls` postpones the switch to `updates`. Set `calls` on all members to switch back, before a downgrade to quorate
-   * 0.1.
+   * `calls` postpones the switch to `updates`. Compatibility: set `calls` on all members to switch back, before a
+   * downgrade to quorate 0.1.
    *
    * @defaultValue `'updates'`
    */

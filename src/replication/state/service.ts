@@ -108,7 +108,7 @@ export class StateService {
     if (body === 'members') return this.#members(isInternal);
     if (body === TIME_OF_DAY) return machine.time.localTime();
     if (body === EFFECTS) return machine.effects.all;
-    if (body === 'effects') return []; // version 0.1 asks this, but its checksums are not comparable
+    if (body === 'effects') return []; // Compatibility: version 0.1 asks this, but its checksums are not comparable
     const read = parseReadRequest(body);
     if (read !== null) return this.#answerRead(read, isInternal, context);
     if (!isInternal && isClusterRequest(body)) throw notAnOperatorError();

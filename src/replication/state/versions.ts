@@ -76,7 +76,8 @@ export class Versions {
     const isSame = (name: string): boolean =>
       announced?.[name as keyof ProgramVersionInfo] === current[name as keyof ProgramVersionInfo];
     // Compare the version information only if the log replicates changes (`chain` is set). A log in which every member
-    // runs each command does not need it, and may lose it, because members of version 0.1 omit it from snapshots.
+    // runs each command does not need it. Compatibility: such a log may lose it, because members of version 0.1 omit it
+    // from snapshots.
     return (
       machine.programs.has(id, this.commands) && (machine.contents.chain === null || Object.keys(current).every(isSame))
     );

@@ -102,8 +102,8 @@ export function isExemptFromDedup(token: number, meta = ''): boolean {
 }
 
 /**
- * Sentinel values, stored in a running job's `outcome` field to record that its cancellation was requested. The field
- * is reused because the row format of version 0.2 has no cancellation flag.
+ * Sentinel values, stored in a running job's `outcome` field to record that its cancellation was requested.
+ * Compatibility: the field is reused because the row format of version 0.2 has no cancellation flag.
  */
 export const CANCEL_MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;
 

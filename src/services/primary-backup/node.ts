@@ -319,7 +319,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     const settle = async <Value>(call: () => Value | Promise<Value>): Promise<Value> => {
       const before = this.#proposalsAsBackup;
       const value = await call();
-      // With a primary of an older version, a forwarded command may resolve before this member has applied it.
+      // Compatibility: with a primary of an older version, a forwarded command may resolve before this member has
+      // applied it.
       if (this.#settings.forwardProposals && this.#proposalsAsBackup !== before)
         await this.read().catch((cause: unknown) => Promise.reject(noTokenError(cause)));
       await this.waitForRunningApply();

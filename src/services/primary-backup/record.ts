@@ -92,7 +92,7 @@ export function parseRecord(text: string): EpochRecord | undefined {
   const isValidInSyncSet = new Set(inSync).size === inSync.length && inSync.includes(primary);
   const isValid = isValidInSyncSet && copies >= 1 && copies <= inSync.length;
   if (!isValid) return undefined;
-  // Version 0.2.0 ignores these fields, and drops them when it writes.
+  // Compatibility: version 0.2.0 ignores these fields, and drops them when it writes.
   return {
     ...record,
     ...parseFields<{ changes: number }>(value, { changes: count }),

@@ -21,7 +21,8 @@ export interface ShardMember {
 export interface ShardMemberRecord extends ShardMember {
   readonly term: string;
   /**
-   * The member's preferences for shard assignment. Present only in a member's key, and not written by release 0.2.0.
+   * The member's preferences for shard assignment. Present only in a member's key. Compatibility: release 0.2.0 does
+   * not write them.
    */
   readonly prefers?: Preferences | undefined;
 }

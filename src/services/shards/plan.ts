@@ -17,7 +17,7 @@ export interface Preferences {
   readonly isFailingSlowly?: boolean;
   /** Whether any of the member's work has recently failed after running for a minute or more. */
   readonly hadSlowFailure?: boolean;
-  /** The member's {@link PROTOCOL_VERSION}. Release 0.4.0 writes none. */
+  /** The member's {@link PROTOCOL_VERSION}. Compatibility: release 0.4.0 writes none. */
   readonly version?: number;
 }
 
@@ -75,8 +75,8 @@ function takesFromMembers(owners: Owners, members: readonly string[]): boolean {
 
 /**
  * As {@link plan}, with the preferences of the members. `term` identifies a member's session. The preferences apply
- * only if all members have published preferences: release 0.2.0 does not support them, and members with different plans
- * would leave shards without an owner.
+ * only if all members have published preferences. Compatibility: release 0.2.0 does not support them, and members with
+ * different plans would leave shards without an owner.
  */
 export function planPreferred(
   owners: Owners,

@@ -30,7 +30,10 @@ export const CONTINUES = `${MARK}continues`;
 /** Holds the data that `continueAsNew` passed on from the previous run. */
 export const RUN = `${MARK}run`;
 
-/** Holds the saga's W3C Trace Context. It begins with `RUN`, so that older releases also hide it from operators. */
+/**
+ * Holds the saga's W3C Trace Context. Compatibility: it begins with `RUN`, so that older releases also hide it from
+ * operators.
+ */
 export const TRACE = `${RUN} trace`;
 
 /** The name prefix of an operator's request to retry a running transaction. The current fencing token follows. */

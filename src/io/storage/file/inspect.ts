@@ -24,8 +24,8 @@ export interface JournalReport {
   /** The total size in bytes of the files in use. */
   readonly bytes: number;
   /**
-   * The files of an embedded stream engine, if there are any. `isVerified` is `false` if no manifest lists them: they
-   * were written by version 0.2.0, or copied with `--accept-truncated`.
+   * The files of an embedded stream engine, if there are any. `isVerified` is `false` if no manifest lists them, as
+   * after a copy with `--accept-truncated`. Compatibility: version 0.2.0 wrote no manifest.
    */
   readonly records?: { readonly bytes: number; readonly isVerified: boolean };
   /**

@@ -27,7 +27,8 @@ export interface CustomTransportOptions extends ReportOptions {
    *
    * In a list, the first name is sent and all are accepted; `null` stands for no name. To add a name to a running
    * cluster, restart its servers one at a time, in three rounds: with `[null, 'live']`, with `['live', null]`, and with
-   * `'live'`. Version 0.2 reads only packets without a name, so it can take part until the second round begins.
+   * `'live'`. Compatibility: version 0.2 reads only packets without a name, so it can take part until the second round
+   * begins.
    *
    * @defaultValue none: packets carry no name, and those with a name are dropped
    */

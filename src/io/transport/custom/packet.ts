@@ -19,8 +19,8 @@ export interface Packet {
 const FORMAT_WITHOUT_CLUSTER = 1;
 
 /**
- * The first byte of a packet with a cluster name. It differs from `FORMAT_WITHOUT_CLUSTER` so that quorate 0.2, which
- * cannot check cluster names, drops these packets.
+ * The first byte of a packet with a cluster name. Compatibility: it differs from `FORMAT_WITHOUT_CLUSTER` so that
+ * quorate 0.2, which cannot check cluster names, drops these packets.
  */
 const FORMAT_WITH_CLUSTER = 2;
 

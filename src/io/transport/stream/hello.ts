@@ -39,9 +39,9 @@ export interface Hello {
   readonly maxFrameBytes: number;
   /** A random per-connection challenge; `null` if the sender has no secret. */
   readonly nonce: Uint8Array | null;
-  /** The sender's features. The first release of quorate neither sends nor reads this field. */
+  /** The sender's features. Compatibility: the first release of quorate neither sends nor reads this field. */
   readonly features: readonly string[];
-  /** The DNS domain of a pod of a StatefulSet. Other nodes, and versions up to 0.2, send none. */
+  /** The DNS domain of a pod of a StatefulSet. Other nodes send none. Compatibility: neither do versions up to 0.2. */
   readonly domain?: string;
 }
 

@@ -20,8 +20,8 @@ export interface LivenessListener {
  * Detects a dead connection: data was sent, and nothing has been received since. TCP alone would retransmit for about
  * 15 minutes, with a growing backoff that also delays recovery. Idle connections cost nothing.
  *
- * Peers that run the first release of quorate do not answer pings, and may simply have nothing to send. They count as
- * silent later, and are never reported as lost.
+ * Compatibility: peers that run the first release of quorate do not answer pings, and may simply have nothing to send.
+ * They count as silent later, and are never reported as lost.
  */
 export class Liveness implements TickListener {
   readonly #ticker: Ticker;

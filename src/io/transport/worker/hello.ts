@@ -23,7 +23,7 @@ export interface Hello {
   readonly maxMessageBytes: number;
   /** Whether this hello replies to the peer's hello. */
   readonly answer: boolean;
-  /** The sender's features. The first release of quorate neither sends nor reads this field. */
+  /** The sender's features. Compatibility: the first release of quorate neither sends nor reads this field. */
   readonly features: readonly string[];
 }
 

@@ -29,8 +29,8 @@ export class DuplicateFilter {
   /**
    * Records a proposal, unless it may be a duplicate.
    *
-   * @param term - the term in which the sender saw this server lead. Older versions send none, and their duplicates are
-   * detected only within the window
+   * @param term - the term in which the sender saw this server lead. Compatibility: older versions send none, and their
+   *   duplicates are detected only within the window
    * @throws QuorateError `proposal-lost`
    */
   accept({ from, run, id }: Pick<RequestContext, 'from' | 'run' | 'id'>, term?: number): void {

@@ -4,7 +4,8 @@ import { trySend, type Channel } from '../../../base/core/transport.js';
 
 /**
  * A body with a log position. A reply has the entry's term and index. A request has the leader's term, and as its index
- * a ticket, which the leader's receipt repeats. Followers of release 1.0 send the ticket 0, and get no receipt.
+ * a ticket, which the leader's receipt repeats. Compatibility: followers of release 1.0 send the ticket 0, and get no
+ * receipt.
  */
 export class PositionedBody {
   readonly body: unknown;

@@ -28,7 +28,10 @@ interface Link {
   readonly leader: NodeId;
   readonly term: number;
   readonly window: ForwardingWindow;
-  /** Whether the leader has sent a receipt. Older versions send none, and reply only once they have applied. */
+  /**
+   * Whether the leader has sent a receipt. Compatibility: older versions send none, and reply only once they have
+   * applied.
+   */
   sendsReceipts: boolean;
   /** Whether the leader has replied to a proposal. */
   hasReplied: boolean;
@@ -159,8 +162,8 @@ export class ForwardingQueue {
   }
 
   /**
-   * Without receipts, the window mistakes a queue on the way back for its own, and may be far too small. So a leader of
-   * an older version gets every proposal that has waited for half of its time.
+   * Without receipts, the window mistakes a queue on the way back for its own, and may be far too small. Compatibility:
+   * a leader of an older version therefore gets every proposal that has waited for half of its time.
    */
   #maySend({ window, hasReplied, sendsReceipts }: Link, proposal: WaitingProposal): boolean {
     if (window.hasCapacity(proposal.command.length)) return true;

@@ -94,7 +94,10 @@ export interface InstallSnapshotReply {
   readonly offset: number;
   /** Whether the follower has durably stored its state up to `lastIncludedIndex`. */
   readonly installed: boolean;
-  /** Set if the follower keeps chunks that arrive early, so that several may be in flight. Versions up to 0.4 do not. */
+  /**
+   * Set if the follower keeps chunks that arrive early, so that several may be in flight. Compatibility: versions up to
+   * 0.4 do not.
+   */
   readonly pipelined?: true;
 }
 

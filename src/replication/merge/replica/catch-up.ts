@@ -27,7 +27,10 @@ export class DeltaCatchUp {
     this.#incoming = new IncomingTransfers(node.maxIncomingBytes);
   }
 
-  /** Handles a received delta. Older versions send no dependencies, so their deltas are merged immediately. */
+  /**
+   * Handles a received delta. Compatibility: older versions send no dependencies, so their deltas are merged
+   * immediately.
+   */
   onDelta(from: NodeId, { delta, rest, after }: MergeStatement & { readonly type: 'delta' }, now: number): void {
     if (after !== undefined) return this.#mergeOrBuffer(from, decodePeerContext(after), delta, now);
     this.#mergeAndRelease([decodeDelta(delta)]);
@@ -61,7 +64,10 @@ export class DeltaCatchUp {
     this.#fetchDependencies(now);
   }
 
-  /** Requests missing events from a peer on an older version. Asks one peer at a time, until that peer times out. */
+  /**
+   * Compatibility: requests missing events from a peer on an older version. Asks one peer at a time, until that peer
+   * times out.
+   */
   askLegacyPeer(from: NodeId, events: CausalContext, now: number, isAnswer: boolean): void {
     const state = this.#node.state;
     const { catchingUp } = state;

@@ -56,7 +56,7 @@ export class ContextBases {
     const difference = base?.isConfirmed && !isWorn ? differenceFrom(base, whole) : undefined;
     if (difference !== undefined) {
       if (!equalBytes(whole, base!.bytes)) base!.costBytes += difference.length;
-      // Older versions reject the `null`, in case the peer has been rolled back.
+      // Compatibility: older versions reject the `null`, in case the peer has been rolled back.
       return { ...message, [field!]: null, relative: { base: base!.id, difference } };
     }
     if (message.type !== 'compare') return message;

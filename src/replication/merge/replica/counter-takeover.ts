@@ -23,8 +23,8 @@ const MAX_RECORDED_PEERS = 1000;
  * Absorbs the subtotals of a replica's ended runs into its current run. This needs confirmation from the peers, because
  * the local journal may be a backup whose subtotals another run has already absorbed.
  *
- * 1. The run writes a claim, an entry that lists the ended runs. The claim replaces their end markers. Other replicas,
- *    even on version 0.4.0, then keep the tombstones of counter deletions that race with step 3.
+ * 1. The run writes a claim, an entry that lists the ended runs. The claim replaces their end markers. Other replicas
+ *    then keep the tombstones of counter deletions that race with step 3. Compatibility: so does version 0.4.0.
  * 2. The run waits until every peer has the claim, and until it has all writes that the peer had by then. So if two
  *    runs claim the same ended run, at least one sees the other's claim. All partial deletions of the subtotals have
  *    also arrived.
@@ -142,8 +142,8 @@ export class CounterTakeover {
   }
 
   /**
-   * The end markers of the runs that may be claimed. Markers written by version 0.4.0 name no witnesses, so for them
-   * every other replica that has ever written counts as a witness.
+   * The end markers of the runs that may be claimed. Compatibility: markers written by version 0.4.0 name no witnesses,
+   * so for them every other replica that has ever written counts as a witness.
    */
   #claimableMarkers(): Entry[] {
     const { store, actor } = this.#replica;

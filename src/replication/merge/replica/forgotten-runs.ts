@@ -10,8 +10,8 @@ import type { MergeStore } from '../store.js';
 const MAX_PENDING = 1000;
 
 /**
- * Peers on older versions cannot prove that a progress report is recent, and up to three stale reports may be in flight
- * when a connection opens. So such a peer must report this many times.
+ * Compatibility: peers on older versions cannot prove that a progress report is recent, and up to three stale reports
+ * may be in flight when a connection opens. So such a peer must report this many times.
  */
 const REQUIRED_REPORTS = 4;
 
@@ -71,7 +71,7 @@ export class ForgottenRuns {
    * Records that this replica has caught up with a peer. A run that is still unknown after all peers have reported must
    * have been garbage-collected, so it is marked as forgotten in the store. Returns whether any run was marked.
    *
-   * @param echoed - the sequence number that the peer echoed in its report; `null` from an older version
+   * @param echoed - the sequence number that the peer echoed in its report. Compatibility: `null` from an older version
    */
   recordReport(peer: NodeId, echoed: number | null, peers: readonly NodeId[]): boolean {
     if (this.#echoedByPeer.has(peer)) this.#echoedByPeer.set(peer, echoed ?? 0);

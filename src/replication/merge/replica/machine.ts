@@ -37,8 +37,8 @@ const MAX_FORMER_PEERS = 10_000;
  * and merges them in one step. So its values always reflect exactly its events, and it has the dependencies of each
  * event. Session tokens rely on that.
  *
- * Older versions send changes without dependencies, and these are merged on arrival. Range comparisons find any
- * differences that this leaves.
+ * Compatibility: older versions send changes without dependencies, and these are merged on arrival. Range comparisons
+ * find any differences that this leaves.
  *
  * A run is one incarnation of a replica. Older versions garbage-collect ("retire") ended runs, and replicas compare
  * their counts of retirements to detect a missed one. A replica that missed one may still continue if it holds nothing
@@ -232,7 +232,9 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     return ownCount >= neededRetirements(peerCount) || this.#fastForward(from, neededRetirements(peerCount));
   }
 
-  /** A peer's retirement count. Older versions send it only implicitly, in the context of a comparison. */
+  /**
+   * A peer's retirement count. Compatibility: older versions send it only implicitly, in the context of a comparison.
+   */
   #retirementsOf(from: NodeId, message: MergeMessage): number | undefined {
     if (message.retirements !== undefined) return message.retirements;
     if (message.type === 'compare') return decodeContext(message.context).vector[RETIREMENTS] ?? 0;

@@ -8,8 +8,8 @@ import { isCount } from '../../../base/core/parsing.js';
  */
 export type MergeMessage = MergeStatement & {
   /**
-   * How many retirements the sender has seen. In a retirement, a replica on an older version garbage-collects the ids
-   * of processes that have exited. See `merge/retired.ts`. The oldest versions omit it.
+   * How many retirements the sender has seen. Compatibility: in a retirement, a replica on an older version
+   * garbage-collects the ids of processes that have exited. See `merge/retired.ts`. The oldest versions omit it.
    */
   readonly retirements?: number;
   /** Set if none of the sender's values has passed through a version that performs retirements. */
@@ -46,7 +46,10 @@ export type MergeStatement =
       readonly type: 'delta';
       readonly delta: Uint8Array;
       readonly rest: Uint8Array | null;
-      /** The causal dependencies of the delta. Older versions omit them. If they are present, `rest` is ignored. */
+      /**
+       * The causal dependencies of the delta. Compatibility: older versions omit them. If they are present, `rest` is
+       * ignored.
+       */
       readonly after?: Uint8Array;
     }
   /** Carries the sender's causal context, and the first message of a range comparison of its entries. */
@@ -54,15 +57,18 @@ export type MergeStatement =
       readonly type: 'compare';
       readonly context: Uint8Array;
       readonly ranges: Uint8Array;
-      /** The sender's incarnation id. Older versions omit it, along with the member list in `members`. */
+      /**
+       * The sender's incarnation id. Compatibility: older versions omit it, along with the member list in `members`.
+       */
       readonly run?: NodeId;
       readonly members?: string;
-      /** The sender supports `fetch` and `part`. Older versions do not. */
+      /** The sender supports `fetch` and `part`. Compatibility: older versions do not. */
       readonly fetches?: true;
       /** Asks for a comparison in return. */
       readonly wantsReply?: true;
       /**
-       * The sender's incarnation started too recently to have been garbage-collected. Older versions omit this field.
+       * The sender's incarnation started too recently to have been garbage-collected. Compatibility: older versions
+       * omit this field.
        */
       readonly isYoung?: true;
       /**

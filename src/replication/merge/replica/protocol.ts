@@ -40,7 +40,7 @@ export type MergeOutput =
   | { readonly type: 'dropped'; readonly peer: NodeId }
   /**
    * This replica has caught up with a peer's progress report. `answered` is the sequence number that the peer echoed,
-   * which shows how recent the report is; `null` from older versions.
+   * which shows how recent the report is. Compatibility: it is `null` from older versions.
    */
   | { readonly type: 'reported'; readonly peer: NodeId; readonly answered: number | null }
   /** A peer has these events. If `isCaughtUp`, this replica has all of the peer's events. */

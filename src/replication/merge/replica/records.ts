@@ -5,16 +5,16 @@ import type { Delta, MergeStore } from '../store.js';
 /*
  * The journal records of a CRDT replica. Each record is a delta. A large catch-up from a peer (a transfer) is stored as
  * several parts. These must be replayed atomically, and a crash may leave only the first few, so each part has a
- * marker. A marker is encoded as an actor with no entries and a name that no real actor can have, so older versions
- * skip it.
+ * marker. A marker is encoded as an actor with no entries and a name that no real actor can have. Compatibility: older
+ * versions therefore skip it.
  */
 const FIRST_PART = '\u0001';
 const MIDDLE_PART = '\u0002';
 const LAST_PART = '\u0003';
 
 /**
- * Marks the single-delta records of a fresh replica: one without data from the older versions that garbage-collect past
- * incarnations.
+ * Compatibility: marks the single-delta records of a fresh replica: one without data from the older versions that
+ * garbage-collect past incarnations.
  */
 const FRESH = '\u0004';
 

@@ -2,8 +2,8 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { replicaOf } from '../state.js';
 
 /**
- * How long after its start a replica incarnation is certain not to have been garbage-collected. Versions up to 0.3.0
- * wait an hour before collecting; this is half of that.
+ * How long after its start a replica incarnation is certain not to have been garbage-collected. Compatibility: versions
+ * up to 0.3.0 wait an hour before collecting; this is half of that.
  */
 const YOUNG_FOR_MS = 1_800_000;
 

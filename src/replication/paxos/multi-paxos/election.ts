@@ -148,7 +148,8 @@ export function handlePromised(node: Node, from: NodeId, message: Promised): voi
     extendElectionTimer(node, isQuorumWith(node, answered));
     send(node, from, { type: 'prepare', ballot: message.ballot, from: message.next });
   }
-  // Count the promise as a pre-vote too: an older version without pre-votes answers the request with a promise.
+  // Compatibility: count the promise as a pre-vote too. An older version without pre-votes answers the request with a
+  // promise.
   handlePreVote(node, from, message.ballot);
 }
 

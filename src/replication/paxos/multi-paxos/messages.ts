@@ -52,7 +52,7 @@ export interface Accept {
   readonly round: number;
   /**
    * The index and ballot of a chosen entry that the leader has compacted, for the receiver to compare with its log.
-   * Versions up to 0.2.0 ignore it.
+   * Compatibility: versions up to 0.2.0 ignore it.
    *
    * @internal
    */

@@ -21,8 +21,8 @@ export interface Accepted {
    */
   readonly applied: Readonly<Record<string, number>>;
   /**
-   * The results of the clients' last changes, oldest first. A reply without `value` equals the register's value. Nodes
-   * before version 0.4 drop this field.
+   * The results of the clients' last changes, oldest first. A reply without `value` equals the register's value.
+   * Compatibility: nodes before version 0.4 drop this field.
    */
   readonly replies?: readonly { readonly client: string; readonly value?: unknown }[];
 }

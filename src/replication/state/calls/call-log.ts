@@ -14,8 +14,9 @@ import { Stamps } from './stamp.js';
 
 /**
  * Applies a log of calls: a log whose entries are command calls, which every member runs. The newer format is a log of
- * updates, in which only the leader runs a command, and its changes are replicated. Logs written by version 0.1 hold
- * calls until they switch to updates. States with custom collections, such as the embedded store, also use calls.
+ * updates, in which only the leader runs a command, and its changes are replicated. Compatibility: logs written by
+ * version 0.1 hold calls until they switch to updates. States with custom collections, such as the embedded store, also
+ * use calls.
  */
 export class CallLog {
   readonly effects = new CommandEffects();

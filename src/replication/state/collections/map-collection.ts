@@ -87,9 +87,9 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   /**
-   * Chooses between a key or range as given and its normalized form, in which lone surrogates are replaced. When every
-   * member runs each command (`sharesBytes` is then set), it warns and uses the original: older versions do not
-   * normalize, and all members must get the same result.
+   * Chooses between a key or range as given and its normalized form, in which lone surrogates are replaced.
+   * Compatibility: when every member runs each command (`sharesBytes` is then set), it warns and uses the original:
+   * older versions do not normalize, and all members must get the same result.
    */
   #chooseNormalized<T>(original: T, stored: T): T {
     if (!this.changes.sharesBytes || Object.is(original, stored)) return stored;
@@ -105,8 +105,9 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   /**
-   * Throws if a range bound cannot be ordered. In a log of calls (`sharesBytes` is then set), it only warns: members on
-   * older versions run the same command without throwing, so throwing here would make the members diverge.
+   * Throws if a range bound cannot be ordered. Compatibility: in a log of calls (`sharesBytes` is then set), it only
+   * warns: members on older versions run the same command without throwing, so throwing here would make the members
+   * diverge.
    *
    * @throws QuorateError with code `invalid-key`
    */

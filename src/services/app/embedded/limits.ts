@@ -34,8 +34,8 @@ const collections = {
   byTime: /* @__PURE__ */ orderedMap<[fullAt: number, key: string], true>(),
   bytes: /* @__PURE__ */ counter(),
   /**
-   * The bytes used by each limiter. Stale after a rolling upgrade, since a leader running quorate 0.3 does not update
-   * them.
+   * The bytes used by each limiter. Compatibility: stale after a rolling upgrade, since a leader running quorate 0.3
+   * does not update them.
    */
   bytesByName: /* @__PURE__ */ orderedMap<string, number>(),
 };
@@ -175,7 +175,8 @@ export class EmbeddedRateLimiter extends SharedRateLimiter {
   /** @throws InvalidOptionError */
   constructor(calls: (signal: AbortSignal | undefined) => Calls<LimitsState>, options: SharedRateLimiterOptions) {
     checkOptionKeys('rateLimiter', options, SHARED_KEYS);
-    // Members of release 1.0 would compute another count for a key in debt, and the replicas would diverge.
+    // Compatibility: members of release 1.0 would compute another count for a key in debt, and the replicas would
+    // diverge.
     if (options.allowDebt === true)
       throw new InvalidOptionError('allowDebt', true, 'left out in an embedded app; use Redis or a database for debt');
     super(options, (rule) => {

@@ -2,9 +2,9 @@
  * The saga state of an embedded app keeps within a memory quota by compacting finished sagas. Compacting a saga drops
  * its bulky data, but keeps its id and outcome. These collections track the quota.
  *
- * During a rolling upgrade, a leader running quorate 0.3 updates only `sagaBytes`, so the others may have stale or
- * missing entries. A compacted saga stays in `rows` (all sagas) and `ended` (finished sagas by end time), and counts
- * towards `sagaBytes`, so that such a leader still deletes it on time.
+ * Compatibility: during a rolling upgrade, a leader running quorate 0.3 updates only `sagaBytes`, so the others may
+ * have stale or missing entries. A compacted saga stays in `rows` (all sagas) and `ended` (finished sagas by end time),
+ * and counts towards `sagaBytes`, so that such a leader still deletes it on time.
  */
 import { sum } from '../../../base/core/arithmetic.js';
 import { QuorateError } from '../../../base/core/errors.js';
@@ -47,7 +47,7 @@ type Sagas = CommandState<Collections>;
 
 /**
  * A finished saga is compacted in two stages: first its step results are dropped, then its input and event values.
- * Those go last, because version 0.3 needs them to deduplicate a repeated `run` or `send`.
+ * Compatibility: those go last, because version 0.3 needs them to deduplicate a repeated `run` or `send`.
  */
 const [STEPS, PAYLOADS] = [0, 1];
 
@@ -109,8 +109,8 @@ export function sagasState(maxBytes: number): AnyState {
 }
 
 /**
- * The bytes that compaction would free. If a leader running quorate 0.3 has left the index stale, they are estimated
- * from a sample.
+ * The bytes that compaction would free. Compatibility: if a leader running quorate 0.3 has left the index stale, they
+ * are estimated from a sample.
  */
 function freeableBytes(state: QueryState<Collections>): number {
   const { compactable, ended, indexedUntil } = state;
@@ -165,7 +165,7 @@ function ensureCapacity(state: Sagas, { name, input }: NewTransaction, maxBytes:
   throw new QuorateError('store-full', `open and finished sagas fill their ${maxBytes} bytes; ${REMEDY}`);
 }
 
-/** Indexes the sagas that ended under a leader of version 0.3, and unindexes those that it deleted. */
+/** Compatibility: indexes the sagas that ended under a leader of version 0.3, and unindexes those that it deleted. */
 function repairIndex(state: Sagas): void {
   const { ended, rows, indexedUntil, context } = state;
   let until = context.time;

@@ -184,7 +184,7 @@ async function scanSchemas(
   if (first === undefined) throw missingSchemaError(schema);
   const path = schema === undefined ? onPath : [first, ...all.filter(({ name }) => name === 'public')];
   const storeSchema = schemaNamed(prefix)?.store === true ? schemaNamed(prefix) : undefined;
-  // The store schema that version 0.3.0 created may precede the app's schema in the search path.
+  // Compatibility: the store schema that version 0.3.0 created may precede the app's schema in the search path.
   const isStoreFirst = schema === undefined && first === storeSchema;
   const shadowed = isStoreFirst
     ? path.find((each) => each !== first && hasApp(each))

@@ -18,8 +18,8 @@ const MAX_URLS = 16;
 type UrlsByMember = ReadonlyMap<NodeId, readonly string[] | undefined>;
 
 /**
- * Collects the URLs at which members serve etcd clients. Members ask each other directly instead of replicating the
- * URLs, because a member running release 0.2.0 could not apply such a log entry.
+ * Collects the URLs at which members serve etcd clients. Compatibility: members ask each other directly instead of
+ * replicating the URLs, because a member running release 0.2.0 could not apply such a log entry.
  */
 export class ClientUrls {
   /**
@@ -55,7 +55,8 @@ export class ClientUrls {
       const urls = await this.#peers.ask(member, CLIENT_URLS, { timeoutMs: REQUEST_TIMEOUT_MS });
       return Array.isArray(urls) ? urls.filter((url) => typeof url === 'string').slice(0, MAX_URLS) : [];
     } catch (error) {
-      return isQuorateError(error, 'malformed') ? [] : undefined; // older releases do not support this request
+      // Compatibility: older releases do not support this request.
+      return isQuorateError(error, 'malformed') ? [] : undefined;
     }
   }
 }

@@ -24,8 +24,8 @@ const MAX_ATTEMPTS = 5;
 type RowQuery = Pick<RangeRequest, 'from' | 'to' | 'revision' | 'limit'> & WithPayloadLimit;
 
 /**
- * Asks for the first rows of a range. Members running an older release ignore `paged` and return all rows up to the
- * limit.
+ * Asks for the first rows of a range. Compatibility: members running an older release ignore `paged` and return all
+ * rows up to the limit.
  */
 export interface PageRequest extends RowQuery {
   readonly paged: true;
@@ -92,8 +92,8 @@ async function readPages(query: RowQuery, fetchPage: FetchPage): Promise<Omit<Pa
 /** One page of a {@link WatchAnswer}. */
 export interface ChangesPage extends WatchAnswer {
   /**
-   * Whether this page continues the previous page, and so omits the changes that the client already has. Members
-   * running an older release always start from the first change.
+   * Whether this page continues the previous page, and so omits the changes that the client already has. Compatibility:
+   * members running an older release always start from the first change.
    */
   readonly continues?: boolean;
   /** Whether the page ends in the middle of a revision, so that the client must request the rest. */
@@ -103,8 +103,8 @@ export interface ChangesPage extends WatchAnswer {
 /**
  * Returns as many whole revisions of a watch response as fit in a page.
  *
- * @param skip - how many changes the client already has; `undefined` for an older client, which cannot handle partial
- *   revisions
+ * @param skip - how many changes the client already has. Compatibility: `undefined` for an older client, which cannot
+ *   handle partial revisions
  */
 export function pageOfChanges(answer: WatchAnswer, skip: number | undefined, roomBytes?: number): ChangesPage {
   const { changes } = answer;

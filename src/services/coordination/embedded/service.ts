@@ -43,8 +43,8 @@ export interface StoreStatus {
   /** The size of all keys and values, in bytes. */
   readonly bytes: number;
   /**
-   * The limit of `bytes`: the option `maxBytes` of the member that answers. Absent if that member runs an older version
-   * of the library.
+   * The limit of `bytes`: the option `maxBytes` of the member that answers. Compatibility: absent if that member runs
+   * an older version of the library.
    */
   readonly maxBytes?: number;
   readonly members: readonly MemberStatus[];

@@ -105,8 +105,8 @@ export class Bucket {
   }
 
   /**
-   * Creates the bucket's stream. Do not change this configuration: earlier releases of this library always try to
-   * create the stream with it, and fail if the existing stream differs.
+   * Creates the bucket's stream. Compatibility: do not change this configuration. Earlier releases of this library
+   * always try to create the stream with it, and fail if the existing stream differs.
    */
   #create(signal: AbortSignal): Promise<StreamInfo> {
     return this.#link.run(signal, 'failed', ({ manager }) =>

@@ -44,8 +44,8 @@ interface LocalWorker {
 }
 
 /**
- * How long to send job results and claims as separate commands after a version 0.2 leader has rejected the combined
- * `exchange` command.
+ * Compatibility: how long to send job results and claims as separate commands after a version 0.2 leader has rejected
+ * the combined `exchange` command.
  */
 const EXCHANGE_FALLBACK_MS = 1000;
 
@@ -269,7 +269,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
     return this.#call(options, async (state) => {
       const withCancelled = true;
       const swept = (await state.hasOutdated(queue, rule)) ? await state.sweep(queue, rule, withCancelled) : 0;
-      if (typeof swept === 'number') return swept; // version 0.3 always returns a number
+      if (typeof swept === 'number') return swept; // Compatibility: version 0.3 always returns a number
       options?.onCancelled?.(swept.cancelled);
       return swept.removed;
     });
@@ -382,8 +382,8 @@ function throwAsUnknown(error: unknown): never {
 }
 
 /**
- * Defaults `keepsDead` to `false`, which permits the eviction of cancelled jobs. The value must be explicit, because a
- * version 0.3 worker never sends the field.
+ * Defaults `keepsDead` to `false`, which permits the eviction of cancelled jobs. Compatibility: the value must be
+ * explicit, because a version 0.3 worker never sends the field.
  */
 function withKeepsDead(claim: Engine.Claim): Engine.Claim {
   return { keepsDead: false, ...claim };

@@ -48,8 +48,8 @@ export const collections = {
   /** The `dueAt` of each schedule that has one, by name. */
   dueTimes: orderedMap<string, number>(),
   /**
-   * Schedule names, ordered by `dueAt`. A leader running quorate 0.2 leaves stale entries here and in `dueTimes` when
-   * it deletes a schedule.
+   * Schedule names, ordered by `dueAt`. Compatibility: a leader running quorate 0.2 leaves stale entries here and in
+   * `dueTimes` when it deletes a schedule.
    */
   due: orderedMap<string, string>(),
   /** The source of job numbers and `order` values. */
@@ -89,8 +89,8 @@ export interface QueueStats extends Record<JobState, number>, Partial<Record<Top
 }
 
 /**
- * Counters for the size of a queue's done and cancelled jobs, which the memory quota can evict. If `jobs` or `finished`
- * differs from the queue's stats, an older version has changed the queue, and counting restarts.
+ * Counters for the size of a queue's done and cancelled jobs, which the memory quota can evict. Compatibility: if
+ * `jobs` or `finished` differs from the queue's stats, an older version has changed the queue, and counting restarts.
  */
 export interface History {
   /** The sequence number at which counting began. The byte totals include only jobs whose `order` is higher. */

@@ -107,7 +107,9 @@ export function jobsState({ maxBytes = MAX_BYTES, msSinceElection = () => Infini
         settle(writer, queue, settlements).map(Boolean),
       ),
       changeSchedule,
-      /** A separate name, so that a version 0.2 leader rejects the command instead of ignoring `dueAt`. */
+      /**
+       * Compatibility: a separate name, so that a version 0.2 leader rejects the command instead of ignoring `dueAt`.
+       */
       changeDueSchedule: changeSchedule,
       claim: (state, queue: string, claim: Claim) =>
         claimAndCommit(new JobWriter(state), scopeOf(state, queue, claim.limits), claim, MAX_RESULT_BYTES),

@@ -129,7 +129,7 @@ export function checkRules(options: ScheduleRules): Rules {
     maxBacklog: checkNumber('maxBacklog', maxBacklog, { min: 1, max: MAX_BATCH }),
     version: checkNumber('version', version, { min: 0 }),
     ...(input !== undefined && { input: decode(encode('the input', input, MAX_TEXT_BYTES)) }),
-    ...(runBy === 'workers' && { runBy }), // omit the default, so that the JSON equals that of 0.2.0
+    ...(runBy === 'workers' && { runBy }), // Compatibility: omit the default, so that the JSON equals that of 0.2.0
   };
 }
 

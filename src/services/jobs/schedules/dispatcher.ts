@@ -117,7 +117,8 @@ export class ScheduleDispatcher {
     const record = readRecord(stored.name, stored.text);
     if (record instanceof QuorateError) return this.#postpone(stored, now, record);
     const snapshot = createScheduleSnapshot(this.#link, this.#rules, { ...stored, now }, this.#signal);
-    // Version 0.2.0 changes a schedule without its entry in the index. Storing it again corrects the entry.
+    // Compatibility: version 0.2.0 changes a schedule without its entry in the index. Storing it again corrects the
+    // entry.
     if (record.definition.runBy !== 'workers' || (record.next ?? Infinity) > now) return snapshot.replace(record, []);
     const unfinishedRuns = await snapshot.stillOpen(record);
     const startedAt = (await snapshot.shouldSkipDueRuns?.(record)) ? Infinity : 0;

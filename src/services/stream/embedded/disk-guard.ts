@@ -128,8 +128,8 @@ export class DiskGuard {
 
   async #fetchUsage(member: NodeId): Promise<DiskUsage | undefined> {
     const answer = await this.peers!.ask(member, { $cluster: 'capacity' }, { timeoutMs: MEASURE_TIMEOUT_MS }).catch(
-      // After a timeout, keep the member's last measurement. After any other error, discard it: the member may have
-      // been rolled back to release 0.3.0, which does not support this request.
+      // After a timeout, keep the member's last measurement. Compatibility: after any other error, discard it: the
+      // member may have been rolled back to release 0.3.0, which does not support this request.
       (error: unknown) => isQuorateError(error, 'timeout') || this.#admissionLimits.delete(member),
     );
     return parseCapacity(answer).find(({ resource }) => resource === 'disk');

@@ -91,7 +91,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
   }
 
   async find(name: string, options?: CallOptions): Promise<Engine.StreamInfo | undefined> {
-    // Search the result, because a member running release 0.2.0 ignores `only` and lists all streams.
+    // Compatibility: search the result, because a member running release 0.2.0 ignores `only` and lists all streams.
     const listed = await this.#request<Engine.StreamInfo[]>({ $stream: 'list', only: name }, options);
     return listed.find((info) => info.name === name);
   }
@@ -135,13 +135,14 @@ export class EmbeddedEngine implements Engine.StreamEngine {
 
   async trimmedTime({ name, id }: Engine.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
     const bounds = await this.#request<{ time?: number }[]>({ $stream: 'bounds', name, id, withTimes: true }, options);
-    return bounds[partition]!.time ?? null; // release 0.2.0 does not send this field
+    return bounds[partition]!.time ?? null; // Compatibility: release 0.2.0 does not send this field
   }
 
   async deduplicationWindowMs({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<number> {
     const request = { $stream: 'bounds', name, id, withDeduplicationWindow: true } as const;
     const [first] = await this.#request<{ deduplicationWindowMs?: number }[]>(request, options);
-    return first!.deduplicationWindowMs ?? Engine.DEDUPE_WINDOW_MS; // release 0.4.0 does not send this field
+    // Compatibility: release 0.4.0 does not send this field.
+    return first!.deduplicationWindowMs ?? Engine.DEDUPE_WINDOW_MS;
   }
 
   async readKey(

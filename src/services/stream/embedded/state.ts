@@ -32,15 +32,17 @@ export interface StoredStream {
 
 /**
  * The contents of a snapshot. `tables` holds the hash tables of recent record ids, used for deduplication, followed by
- * the key index of each versioned partition, and the hash tables of custom ids. Release 0.4.0 ignores those last
- * tables.
+ * the key index of each versioned partition, and the hash tables of custom ids. Compatibility: release 0.4.0 ignores
+ * those last tables.
  */
 export interface SavedState {
   readonly head: {
     readonly index: number;
     readonly time: number;
     readonly spans: readonly GenerationSpan[];
-    /** The metadata of the tables of user-supplied ids. Absent in a snapshot written by release 0.4.0. */
+    /**
+     * The metadata of the tables of user-supplied ids. Compatibility: absent in a snapshot written by release 0.4.0.
+     */
     readonly given?: { readonly spans: readonly GenerationSpan[]; readonly evictedAt: number | null };
     readonly streams: readonly (readonly [Engine.StreamInfo, index: number, readonly SavedPartition[]])[];
     /**
@@ -93,8 +95,8 @@ export class StreamsState {
   readonly erasures: Erasure[] = [];
   readonly dataKeys: DataKeys;
   /**
-   * Whether an `openMore` was applied since the last snapshot. Release 0.2.0 cannot replay that command, but can read a
-   * later snapshot.
+   * Whether an `openMore` was applied since the last snapshot. Compatibility: release 0.2.0 cannot replay that command,
+   * but can read a later snapshot.
    */
   needsSnapshot = false;
   readonly #disk: Disk;

@@ -182,8 +182,9 @@ export function stuckRecordsOf({ partitions, notes = [] }: Pick<StoredGroup, 'pa
   return notes.flatMap((note, partition) => {
     const { stuck, at, seek } = JSON.parse(note ?? '{}') as CommitMetadata;
     if (stuck === undefined) return [];
-    // A consumer that runs release 0.4.0 and stores positions in a database (`at` is set) copies `stuck` unchanged into
-    // its commits. So ignore the field if the group has since moved past the record, or a seek has happened.
+    // Compatibility: a consumer that runs release 0.4.0 and stores positions in a database (`at` is set) copies `stuck`
+    // unchanged into its commits. So ignore the field if the group has since moved past the record, or a seek has
+    // happened.
     const isStale = stuck.record.offset < partitions[partition]!.offset! || (at !== undefined && seek !== stuck.seek);
     return isStale ? [] : [stuck.record];
   });

@@ -158,7 +158,7 @@ export interface Dialect {
   createLock(table: TrackedTable): readonly string[];
   /** Statements that change the key columns of the empty lock table. */
   rekeyLock(table: TrackedTable, before: readonly CatalogColumn[]): readonly string[];
-  /** Statements that upgrade a lock table created by an earlier release. */
+  /** Compatibility: statements that upgrade a lock table created by an earlier release. */
   upgradeLock(table: TrackedTable, before: readonly CatalogColumn[]): readonly string[];
   /** Statements that change a column's type in the undo table or, with `isLock`, in the lock table. */
   retype(table: string, column: string, type: string, isLock: boolean): readonly string[];

@@ -162,8 +162,8 @@ export class Installer {
   async #isOutdated(query: Query, name: TableName): Promise<boolean> {
     const description = await describeTable(this.#dialect, query, name);
     if (this.#dialect.name === 'sqlite') return !(await this.#isCurrent(query, description));
-    // On PostgreSQL and MySQL, do not compare trigger bodies: triggers from an earlier release still record every
-    // change, and this user may lack permission to read them.
+    // Compatibility: on PostgreSQL and MySQL, do not compare trigger bodies: triggers from an earlier release still
+    // record every change, and this user may lack permission to read them.
     return hasChangedColumns(description) || (await this.#dialect.isUnrecorded?.(query, name)) === true;
   }
 

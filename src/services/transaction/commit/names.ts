@@ -47,7 +47,9 @@ export function oneOf<Value>(...values: readonly Value[]): Parse<Value> {
   return (input) => values.find((value) => value === input);
 }
 
-/** Copies the valid optional fields of `input` to `parsed`. Version 0.2.0 writes none of these fields. */
+/**
+ * Copies the valid optional fields of `input` to `parsed`. Compatibility: version 0.2.0 writes none of these fields.
+ */
 export function withOptional<Value extends object>(
   parsed: Value | undefined,
   input: unknown,
@@ -62,8 +64,8 @@ export function withOptional<Value extends object>(
 }
 
 /**
- * A message or record type without the optional fields that were added after version 0.2.0, which {@link withOptional}
- * parses.
+ * Compatibility: a message or record type without the optional fields that were added after version 0.2.0, which
+ * {@link withOptional} parses.
  */
 export type WithoutOptionalFields<Value> = Value extends unknown
   ? Omit<Value, 'journal' | 'journals' | 'usedLog' | 'asks' | 'aborted' | 'outcome'>

@@ -78,7 +78,7 @@ export async function askForOutcome(
   signal: AbortSignal,
 ): Promise<KnownOutcome> {
   const reply = await requests.request(node, { type: 'outcome', transaction }, { signal });
-  // Version 1.0.0 answers with its report, which has no outcomes.
+  // Compatibility: version 1.0.0 answers with its report, which has no outcomes.
   const { inDoubt } = Object(reply) as { readonly inDoubt?: unknown };
   if (reply === 'pending' || (Array.isArray(inDoubt) && inDoubt.includes(transaction))) return 'pending';
   return parseDecision(reply) ?? 'unknown';

@@ -41,8 +41,8 @@ export interface SerializedStepError extends Omit<StoredValue, 'value'> {
   /** Whether some fields were omitted or truncated. */
   readonly isPartial?: boolean;
   /**
-   * Marks an error as complete even though `isPartial` is set. In that case `isPartial` is meant only for older
-   * releases, which read bigints and dates as strings.
+   * Marks an error as complete even though `isPartial` is set. Compatibility: in that case `isPartial` is meant only
+   * for older releases, which read bigints and dates as strings.
    */
   readonly isWhole?: boolean;
 }

@@ -142,7 +142,7 @@ export interface StoredError extends Pick<StoredValue, 'bigints'> {
   readonly message: string;
   readonly outcome: Outcome;
   readonly details?: unknown;
-  /** The step's serialized error, which is rethrown on replay. Older coordinators do not store it. */
+  /** The step's serialized error, which is rethrown on replay. Compatibility: older coordinators do not store it. */
   readonly thrown?: SerializedStepError;
 }
 

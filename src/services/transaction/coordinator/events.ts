@@ -39,8 +39,8 @@ export function parseEventQueues(records: readonly StepRecord[]): Map<string, St
   }
   for (const queue of queues.values()) {
     // If the closing marker took the slot of a batch's first event, the rest of that batch was written but refused, so
-    // hide it. Other events after the marker stay: they come from senders on version 0.4.0, which ignore the marker and
-    // report the event as accepted.
+    // hide it. Compatibility: other events after the marker stay: they come from senders on version 0.4.0, which ignore
+    // the marker and report the event as accepted.
     const last = queue.findIndex((event) => event?.isLast);
     if (last >= 0)
       for (let at = last + 1; at < queue.length; at++) if (queue[at]?.isBatched) queue[at] = CLOSING_MARKER;

@@ -29,7 +29,7 @@ import type { StepTrait, Effect, StepProgress } from './step.js';
  * it changes.
  */
 export interface StoredTimeout {
-  /** The transaction's timeout, or `null` for none. Older coordinators do not store it. */
+  /** The transaction's timeout, or `null` for none. Compatibility: older coordinators do not store it. */
   readonly sagaTimeoutMs?: number | null | undefined;
 }
 
@@ -105,7 +105,7 @@ export interface StoredRun {
   readonly received: readonly string[];
 }
 
-/** How a step ended. Older coordinators store only `value`, or `error` and `hadEffect`. */
+/** How a step ended. Compatibility: older coordinators store only `value`, or `error` and `hadEffect`. */
 export interface StoredStepOutcome extends StoredResult, StepMetadata {
   /** The position of this outcome in the order in which the saga function received outcomes. */
   readonly order?: number;
@@ -142,8 +142,8 @@ export class History {
   /** The highest `order` among the stored outcomes. */
   readonly lastOrder: number = 0;
   /**
-   * Whether steps may have begun without a record: true if an earlier claim stored nothing, as happens with older
-   * coordinators.
+   * Compatibility: whether steps may have begun without a record: true if an earlier claim stored nothing, as happens
+   * with older coordinators.
    */
   readonly mayHaveUnrecordedSteps: boolean;
   /**
@@ -195,8 +195,8 @@ export class History {
     this.mayHaveUnrecordedSteps = new Set([...claims, ...this.#suspensions.keys()]).size < token - this.run.firstToken;
     const lastSuspendedClaim = Math.max(0, ...this.#suspensions.keys());
     this.childCheckAgeMs = this.#suspensions.get(lastSuspendedClaim)?.childCheckAgeMs;
-    // Older coordinators release a claim without a suspension record, and only increment `attempts`. Those claims were
-    // not lost.
+    // Compatibility: older coordinators release a claim without a suspension record, and only increment `attempts`.
+    // Those claims were not lost.
     const unrecordedSuspensions = Math.max(attempts - (this.#suspensions.get(lastSuspendedClaim)?.attempts ?? 0), 0);
     const lostClaimCount = token - Math.max(lastSuspendedClaim + 1, ...claims) - unrecordedSuspensions;
     this.isStalled = token - Math.max(this.run.firstToken, ...claims) >= MAX_STALLED_SUSPENSIONS;
@@ -318,8 +318,8 @@ export class History {
 
   /**
    * Returns a step's traits (`confirm`, `cancel`, `pivot`), as stored when the step began and when it ended. Different
-   * releases of the program may have written these two records. `undefined` if an older coordinator ran the step, or
-   * the step never ran.
+   * releases of the program may have written these two records. Compatibility: `undefined` if an older coordinator ran
+   * the step, or the step never ran.
    */
   traitsOf(label: string): readonly StepTrait[] | undefined {
     const [first, last] = [this.#beginRecords.get(label)?.duties, this.#outcomes.get(label)?.duties];
@@ -332,7 +332,10 @@ export class History {
     return record !== undefined && (record.child !== undefined) !== isChild;
   }
 
-  /** Whether a step was stored as another kind of branch. Older coordinators store neither kind nor traits. */
+  /**
+   * Whether a step was stored as another kind of branch. Compatibility: older coordinators store neither kind nor
+   * traits.
+   */
   hasOtherKind(label: string, kind: BranchKind | undefined): boolean {
     const metadata = [this.#outcomes.get(label), this.#beginRecords.get(label)].find(
       (record) => record?.duties !== undefined,

@@ -225,8 +225,8 @@ export class SagaLedger {
       await this.#enqueue({ ...change, dueInMs }, suspend);
       return dueInMs;
     }
-    // Use two plain updates, because members running version 0.2.0 cannot apply `suspend`. A crash between the updates
-    // only delays an operator's retry.
+    // Compatibility: use two plain updates, because members running version 0.2.0 cannot apply `suspend`. A crash
+    // between the updates only delays an operator's retry.
     await this.#enqueue({ ...change, dueInMs });
     if ((await this.callStore(() => readWokenIds(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
     await this.callStore(() => store.update(id, token, { dueInMs: 0 }));

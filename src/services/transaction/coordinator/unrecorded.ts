@@ -5,8 +5,8 @@ import { isNonRetryable } from './errors.js';
 import type { StepsToFinish } from './unfinished-steps.js';
 
 /**
- * Finds completed steps that neither the store nor the saga function knows. Older coordinators record `inDatabase`
- * steps only in their fence (the table of a `BranchFence`), so this reads the fences of the other steps.
+ * Finds completed steps that neither the store nor the saga function knows. Compatibility: older coordinators record
+ * `inDatabase` steps only in their fence (the table of a `BranchFence`), so this reads the fences of the other steps.
  *
  * @param store - if given, the default fence in its database is also read, because an aborting function may not reach
  *   any fence

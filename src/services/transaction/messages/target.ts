@@ -97,8 +97,8 @@ export function checkLocalRelays(database: Database, relay: LocalRelay): Set<Loc
 }
 
 /**
- * Detects relays in any process that have a different target. Each relay appends its target to its name in the lease
- * table, which older releases treat as part of the name. A relay without a target never conflicts.
+ * Detects relays in any process that have a different target. Compatibility: each relay appends its target to its name
+ * in the lease table, which older releases treat as part of the name. A relay without a target never conflicts.
  */
 export class TargetGuard {
   /** The suffix of this relay's name. */

@@ -11,7 +11,8 @@ import { identityRecord, NO_TRANSACTION, type Transaction } from './state.js';
  * later transactions. Instead, each transaction lists the journals that the acceptors had when it began, and only those
  * count towards a majority.
  *
- * Identities travel in fields that version 0.2.0 ignores. Nothing is checked where an identity is unknown.
+ * Compatibility: identities travel in fields that version 0.2.0 ignores. Nothing is checked where an identity is
+ * unknown.
  */
 
 /**

@@ -92,8 +92,8 @@ export interface PaxosCommitState {
 }
 
 /**
- * The placeholder transaction name in messages and records that concern no open transaction. Version 0.2.0 would end a
- * real transaction with this name, so it includes a random part.
+ * The placeholder transaction name in messages and records that concern no open transaction. Compatibility: version
+ * 0.2.0 would end a real transaction with this name, so it includes a random part.
  */
 export const NO_TRANSACTION = '(journal-9c41e7b05d3a)';
 
@@ -102,7 +102,7 @@ export function identityRecord(journal: number): PaxosCommitRecord {
   return { type: 'forgotten', transaction: NO_TRANSACTION, isCommitted: false, journal };
 }
 
-/** The record that remembers an abort. Version 0.3.0 ignores it. */
+/** The record that remembers an abort. Compatibility: version 0.3.0 ignores it. */
 export function abortRecord(aborted: string): PaxosCommitRecord {
   return { type: 'forgotten', transaction: NO_TRANSACTION, isCommitted: false, aborted };
 }

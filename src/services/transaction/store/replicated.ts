@@ -1,6 +1,6 @@
 /**
- * Implements `TransactionStore` on a replicated state. Each newer call has a fallback, for members that still run an
- * older release.
+ * Implements `TransactionStore` on a replicated state. Compatibility: each newer call has a fallback, for members that
+ * still run an older release.
  */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
@@ -23,8 +23,8 @@ type AllCalls = Calls<typeof transactionState>;
 type NewerCall = 'claimable' | 'cleanable' | 'listIds' | 'overdueNames' | 'page' | 'suspend';
 
 /**
- * The calls of the replicated state. Those added after release 0.2.0 are optional, because a program's own wrapper may
- * lack them.
+ * The calls of the replicated state. Compatibility: those added after release 0.2.0 are optional, because a program's
+ * own wrapper may lack them.
  */
 type StateCalls = Omit<AllCalls, NewerCall> &
   Partial<Pick<AllCalls, NewerCall>> &
@@ -98,7 +98,7 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
   return store;
 }
 
-/** Falls back if the members run an older release, which lacks the function that was called. */
+/** Compatibility: falls back if the members run an older release, which lacks the function that was called. */
 async function withFallback<Result>(
   call: Promise<Result> | undefined,
   fallback: () => Result | Promise<Result>,

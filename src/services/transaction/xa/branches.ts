@@ -40,8 +40,8 @@ export interface XaOptions {
   readonly maxKept?: number;
   /**
    * In MariaDB and MySQL: the `formatID` of new branches. Pass 1 for MySQL, whose crash recovery may roll back prepared
-   * branches of any other format. Set it in all processes together, then run `FLUSH BINARY LOGS`. Version 0.1.0 of
-   * quorate cannot end branches with format 1.
+   * branches of any other format. Set it in all processes together, then run `FLUSH BINARY LOGS`. Compatibility:
+   * version 0.1.0 of quorate cannot end branches with format 1.
    *
    * @defaultValue 7,697,013, quorate's own format number
    */

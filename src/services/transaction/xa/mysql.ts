@@ -22,7 +22,7 @@ import {
 } from './engine.js';
 import type { BranchBounds } from './pinned-connections.js';
 
-/** The `formatID` that marks this package's XA ids. Version 0.1.0 supports only this format. */
+/** The `formatID` that marks this package's XA ids. Compatibility: version 0.1.0 supports only this format. */
 const OWN_FORMAT = 7_697_013;
 
 /** The server's default. The crash recovery of MySQL may roll back prepared branches of any other format. */

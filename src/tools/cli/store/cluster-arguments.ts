@@ -101,8 +101,8 @@ const VERBS = ['start', 'status', 'add', 'remove', 'transfer', 'promote', 'backu
 type Verb = (typeof VERBS)[number];
 
 /**
- * The subcommands that accept each option. `status` also accepts the options of `start`, because scripts for version
- * 0.1 may pass them.
+ * The subcommands that accept each option. Compatibility: `status` also accepts the options of `start`, because scripts
+ * for version 0.1 may pass them.
  */
 const VERBS_BY_OPTION: Readonly<Record<string, readonly Verb[] | undefined>> = {
   ...Object.fromEntries(Object.keys(START_OPTIONS).map((name) => [name, ['start', 'status']])),

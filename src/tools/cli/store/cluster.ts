@@ -88,8 +88,8 @@ async function runOnCluster(
 
 async function readStoreStatus(store: ConnectedStore): Promise<Status> {
   const cluster = await store.clusterStatus().catch((error: unknown) => {
-    // Members on version 0.1 reject this request as `malformed`. Rethrow other errors, which explain why no leader
-    // answers.
+    // Compatibility: members on version 0.1 reject this request as `malformed`. Rethrow other errors, which explain why
+    // no leader answers.
     if (!isQuorateError(error, 'malformed')) throw error;
   });
   return { ...(await storeStatus(store)), ...(cluster?.capacity && { capacity: cluster.capacity }) };

@@ -64,7 +64,7 @@ async function discoverOtherGroups(expected: string, transport: Transport, membe
     for (const { group, part } of list.filter(isPartGroup)) parts.set(group, part);
     respondedMembers.add(id);
   };
-  // Version 0.2 members cannot list their groups, so also probe the expected group directly.
+  // Compatibility: version 0.2 members cannot list their groups, so also probe the expected group directly.
   const tryExpected = (id: string) => groupRequests.request(id, 'members').then(() => parts.set(expected, ''));
   listRequests.onPeerUp.add((id) => void Promise.allSettled([tryExpected(id), askForList(id)]));
   const isSettled = (id: string): boolean =>

@@ -18,7 +18,8 @@ const PRIMARY_TIMEOUT_MS = 3000;
 const PROMOTION_TIMEOUT_MS = 15_000;
 
 /**
- * The error codes from a member that cannot be promoted directly: its protocol elects leaders, or it runs version 0.2.
+ * The error codes from a member that cannot be promoted directly: its protocol elects leaders. Compatibility: a member
+ * that runs version 0.2 cannot be promoted directly either.
  */
 const CANNOT_TAKE_OVER = ['not-supported', 'not-leader', 'malformed'];
 

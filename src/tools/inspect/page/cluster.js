@@ -158,7 +158,7 @@ function stateCell({ state, role, problem, awaySince, isUnknown }, leader, uptim
  * @param {string | undefined} program
  */
 function renderVersion({ id, parts, version = '0.1' }, program) {
-  // A member that answers without a version is assumed to run 0.1.
+  // Compatibility: a member that answers without a version is assumed to run 0.1.
   if (parts !== null) versions.set(id, program === undefined ? [version] : [program, `quorate ${version}`]);
   const [first, second] = versions.get(id) ?? [];
   return first && element('span', { class: 'version' }, first, second && element('small', {}, second));

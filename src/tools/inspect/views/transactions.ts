@@ -103,8 +103,8 @@ function parseCursor(cursor: string | null): BrowsePosition | null {
 }
 
 /**
- * Emulates `browse` (paginated listing) for a store that lacks it, such as a custom store or a cluster on an older
- * version. A position is `[time, id]`; the time is always 0 here, so the result is sorted by id.
+ * Emulates `browse` (paginated listing) for a store that lacks it, such as a custom store. Compatibility: a cluster on
+ * an older version lacks it too. A position is `[time, id]`; the time is always 0 here, so the result is sorted by id.
  *
  * @throws QuorateError
  */

@@ -35,8 +35,8 @@ export class Controller {
   #lastWriteRevision = -1n;
 
   /**
-   * @param doesUpgrades - `false` if the elected controller runs an older release; that controller then handles
-   *   upgrades, and this one only plan changes
+   * @param doesUpgrades - Compatibility: `false` if the elected controller runs an older release; that controller then
+   *   handles upgrades, and this one only plan changes
    */
   constructor(deps: ControllerDependencies, doesUpgrades: boolean) {
     this.#deps = deps;

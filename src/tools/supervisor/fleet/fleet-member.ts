@@ -160,8 +160,8 @@ export class FleetMember implements AsyncDisposable {
   #applyPlan(): void {
     const { agent, host, prefix } = this.#options;
     if (!this.#entries.has(`${prefix}plan`)) return;
-    // Leave out the hosts' status reports. A leftover report from an older release on this host would make this agent
-    // look like a legacy agent, and so apply a new plan without waiting for the rolling restart.
+    // Leave out the hosts' status reports. Compatibility: a leftover report from an older release on this host would
+    // make this agent look like a legacy agent, and so apply a new plan without waiting for the rolling restart.
     const view: FleetView = { ...this.#view!, hosts: new Map() };
     this.#missingDownload = this.#fetches.missing(view);
     if (this.#missingDownload !== undefined) return;
@@ -233,8 +233,8 @@ export class FleetMember implements AsyncDisposable {
   }
 
   /**
-   * Acts as a second controller, for plan changes only, while the elected controller runs an older release that does
-   * not support them.
+   * Compatibility: acts as a second controller, for plan changes only, while the elected controller runs an older
+   * release that does not support them.
    */
   #runFallbackController(): Promise<void> {
     const { host } = this.#options;

@@ -111,8 +111,8 @@ export function memberName(host: string, program: string): string {
 }
 
 /**
- * Whether a host's agent runs an older release, which applies a new plan at once instead of taking part in a rolling
- * restart.
+ * Compatibility: whether a host's agent runs an older release, which applies a new plan at once instead of taking part
+ * in a rolling restart.
  */
 function hasLegacyAgent({ hosts }: FleetView, host: string): boolean {
   return hosts.has(host) && hosts.get(host)!.changes === undefined;

@@ -51,8 +51,8 @@ export interface ChangeMember extends RolloutMember {
   /** Whether the member has exited and will not restart. The rollout waits for it only if its options change. */
   readonly hasEnded: boolean;
   /**
-   * Whether the member's agent runs an older release without rolling restarts, and so has already applied the new
-   * options.
+   * Compatibility: whether the member's agent runs an older release without rolling restarts, and so has already
+   * applied the new options.
    */
   readonly cannotWait?: boolean;
 }

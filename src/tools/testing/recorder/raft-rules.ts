@@ -62,7 +62,8 @@ function followerRules(name: string, electionTypes: readonly string[], skippedTy
 function toComparable(message: RaftMessage, electionTypes: readonly string[]): unknown {
   if (electionTypes.includes(message.type) || message.type === 'introduction') return undefined;
   if (message.type === 'installSnapshotReply' && !message.installed) {
-    const { type, term, lastIncludedIndex, offset, installed } = message; // version 0.4 has only these fields
+    // Compatibility: version 0.4 has only these fields.
+    const { type, term, lastIncludedIndex, offset, installed } = message;
     return { type, term, lastIncludedIndex, offset, installed };
   }
   if (message.type !== 'appendEntriesReply' || message.round === 0) return message;

@@ -11,7 +11,10 @@ import type { CacheOptions, FetchOptions, LoadContext } from '../options.js';
 export interface OwnerResponse<Value> {
   /** Missing if the key does not exist. */
   readonly value?: Value | undefined;
-  /** The remaining lifetime of a value that has its own TTL. Version 0.2.0 neither sends nor reads this field. */
+  /**
+   * The remaining lifetime of a value that has its own TTL. Compatibility: version 0.2.0 neither sends nor reads this
+   * field.
+   */
   readonly leftMs?: number | undefined;
 }
 

@@ -72,8 +72,9 @@ export class HeartbeatLink implements LinkStatus {
 
   /** Sends a heartbeat, without its metadata if it is too large otherwise, so that a live process is not suspected. */
   #sendHeartbeat(to: NodeId, beat: Heartbeat): DropReason | null {
-    // Send a heartbeat that is far behind its schedule as `late-beat`, a type that quorate 0.4.0 ignores. That version
-    // would infer the schedule from the late heartbeat, and then reject the following heartbeats as too early.
+    // Compatibility: send a heartbeat that is far behind its schedule as `late-beat`, a type that quorate 0.4.0
+    // ignores. That version would infer the schedule from the late heartbeat, and then reject the following heartbeats
+    // as too early.
     const isLate = (beat.offsetMs ?? 0) > MAX_SKEW_MS / 2;
     const reason = trySend(this.#channel, to, isLate ? { ...beat, type: 'late-beat' } : beat);
     if (reason !== 'too-large') return reason;

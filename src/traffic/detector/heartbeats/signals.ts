@@ -6,8 +6,8 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { HeartbeatMessage } from './messages.js';
 
 /**
- * A control message. It is not part of the public `HeartbeatMessage` type. Peers that run quorate 0.4.0 count it as
- * malformed, and ignore it.
+ * A control message. It is not part of the public `HeartbeatMessage` type. Compatibility: peers that run quorate 0.4.0
+ * count it as malformed, and ignore it.
  */
 export type ControlMessage =
   /** Asks for a heartbeat, because the next scheduled one may be hours away. */

@@ -90,8 +90,8 @@ export class UnnamedRedisStore extends RedisStore {
 
   constructor(options: RedisRateLimiterOptions, rule: RateRule) {
     const isVerbatim = options.keyPrefix !== undefined;
-    // The default batch size is 1: a program written for version 0.1 may run behind a sharding proxy, which breaks
-    // multi-key scripts and cannot be detected.
+    // Compatibility: the default batch size is 1. A program written for version 0.1 may run behind a sharding proxy,
+    // which breaks multi-key scripts and cannot be detected.
     super(options, isVerbatim ? '' : prefixOf(rule), 1, scriptOf);
     this.#checksum = crc32(encoder.encode(prefixOf(rule)));
     this.#isVerbatim = isVerbatim;
@@ -154,8 +154,8 @@ export class UnnamedRedisStore extends RedisStore {
 }
 
 /**
- * Returns the `name` option if it is valid. An invalid name is ignored with a warning instead of throwing, because
- * version 0.1 accepted any value.
+ * Returns the `name` option if it is valid. Compatibility: an invalid name is ignored with a warning instead of
+ * throwing, because version 0.1 accepted any value.
  */
 export function validNameOf(options: RedisRateLimiterOptions): string | undefined {
   const { name } = options;

@@ -52,10 +52,10 @@ export type RedisRateLimiterStatus = SharedRateLimiterStatus;
  * A {@link SharedRateLimiter} that keeps its counts in Redis and uses the Redis clock. A key expires once its full
  * limit is available again.
  *
- * Give it a `name`: leaving that out is deprecated. With neither `name` nor `keyPrefix`, the limiter keeps a copy of
- * each count under the key of version 0.1, such as `quorate:limit:ann`. On Redis Cluster, or if you set `batchSize: 1`,
- * the copy costs a second request, and a call that races with version 0.1 may pass beyond the limit. If the Redis user
- * may write only one of the two keys, the limiter counts under that one.
+ * Give it a `name`: leaving that out is deprecated. Compatibility: with neither `name` nor `keyPrefix`, the limiter
+ * keeps a copy of each count under the key of version 0.1, such as `quorate:limit:ann`. On Redis Cluster, or if you set
+ * `batchSize: 1`, the copy costs a second request, and a call that races with version 0.1 may pass beyond the limit. If
+ * the Redis user may write only one of the two keys, the limiter counts under that one.
  *
  * - Keys look like `quorate:limit:logins:5/3600000/5:ann`, and expire automatically. On Redis Cluster, each key takes
  *   its own script call. Behind a sharding proxy such as twemproxy, set `batchSize: 1`.

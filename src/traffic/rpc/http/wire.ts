@@ -51,7 +51,8 @@ export function readError(value: unknown): RequestError | undefined {
 /**
  * Builds the error for a failed response. The body's outcome `failed` (no effect) covers only the last attempt, and a
  * proxy may have made others. So it is trusted only if the {@link ERROR_FIELD} header confirms it. If that header is
- * missing (older servers, cross-origin pages), it is trusted only for statuses that a gateway would not generate.
+ * missing, as on cross-origin pages, it is trusted only for statuses that a gateway would not generate. Compatibility:
+ * older servers do not send the header.
  */
 export async function readErrorResponse(response: Response, clock: Clock): Promise<unknown> {
   const { status, headers, redirected } = response;

@@ -289,8 +289,8 @@ async function lockTables(query: Query, name: TableName): Promise<void> {
 
 /**
  * Returns the tables that the branch wrote to. Prefers the `names` that the triggers reported, because the log misses a
- * table whose rows changed only in a new column. Falls back to the log, because triggers of an earlier release write
- * only there.
+ * table whose rows changed only in a new column. Compatibility: falls back to the log, because triggers of an earlier
+ * release write only there.
  */
 async function writtenTables(query: Query, { transaction, branch }: BranchNames, names: string[]): Promise<string[]> {
   if (names.length > 0) return names;

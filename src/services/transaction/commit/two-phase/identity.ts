@@ -3,22 +3,22 @@ import type { TwoPhaseRecord } from './messages.js';
 /*
  * A coordinator presumes that an unknown transaction was aborted, which may be wrong if it has lost its journal. To
  * detect that, it embeds its journal's random id in each attempt number, in the 21 bits above the 32 random bits.
- * Participants of every version store the attempt number, and send it back when they ask for the decision. Attempts
- * begun by version 0.2.0 carry no journal id.
+ * Participants of every version store the attempt number, and send it back when they ask for the decision.
+ * Compatibility: attempts begun by version 0.2.0 carry no journal id.
  */
 
 const ATTEMPT_RANGE = 2 ** 32;
 const JOURNAL_ID_COUNT = 2 ** 21 - 1;
 
 /**
- * Creates the record that stores a journal's id. It is a `forgotten` record without transactions, so that version 0.2.0
- * ignores it.
+ * Creates the record that stores a journal's id. Compatibility: it is a `forgotten` record without transactions, so
+ * that version 0.2.0 ignores it.
  */
 export function identityRecord(journalId: number): TwoPhaseRecord {
   return { type: 'forgotten', transactions: [], journal: journalId };
 }
 
-/** The record that says that a node has relied on a decision log. Version 0.3.0 ignores it. */
+/** The record that says that a node has relied on a decision log. Compatibility: version 0.3.0 ignores it. */
 export const USED_LOG_RECORD: TwoPhaseRecord = { type: 'forgotten', transactions: [], usedLog: true };
 
 /** Embeds the journal's id, if there is one, in the high bits of an attempt number. */

@@ -204,7 +204,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   /** Refuses an attempt, and tells its coordinator whether another attempt may still commit the transaction. */
   #declineAttempt(coordinator: NodeId, refused: Attempt): void {
     const outcome = this.#outcomeOfOtherAttempts(coordinator, refused);
-    // Version 0.4.0 ignores `outcome`, and would answer `aborted` after a `no`.
+    // Compatibility: version 0.4.0 ignores `outcome`, and would answer `aborted` after a `no`.
     const vote = outcome === 'committed' ? 'read-only' : 'no';
     this.effects.send(coordinator, { type: 'vote', ...refused, vote, ...(outcome && { outcome }) });
   }
@@ -279,8 +279,8 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     { attempt, coordinator, participants, rounds }: TwoPhaseParticipantEntry,
   ): void {
     const { maxRounds } = this.options;
-    // If the attempt number embeds a journal id, only the coordinator that owns that journal knows the decision. Do not
-    // ask other coordinators: on version 0.3.0 they would abort the transaction.
+    // If the attempt number embeds a journal id, only the coordinator that owns that journal knows the decision.
+    // Compatibility: do not ask other coordinators: on version 0.3.0 they would abort the transaction.
     const coordinators = hasJournalId(attempt) ? [] : this.options.coordinators;
     const others = rounds < maxRounds ? [] : [...participants, ...coordinators];
     const inquiry = { type: 'ask', transaction, attempt, coordinator } as const;
