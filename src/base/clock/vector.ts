@@ -46,8 +46,6 @@ export function incrementVector(vector: VersionVector, node: NodeId): VersionVec
  * Returns a vector with only the nodes in `members`. Use it to drop nodes that have left, since vectors otherwise keep
  * every node for ever. Wait until every member has all events of those nodes, and then prune on all members. Otherwise
  * a pruned vector looks older than the same vector unpruned.
- *
- * Call it on every member, once all members have all events of the departed nodes.
  */
 export function pruneVector(vector: VersionVector, members: Iterable<NodeId>): VersionVector {
   const kept = new Set(members);

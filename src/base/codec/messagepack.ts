@@ -30,8 +30,6 @@ export interface MessagePackOptions {
  *
  * Do not compare values by their bytes: equal objects encode differently if their keys were added in a different order.
  *
- * Each `encodeShared` call overwrites the previous call's result.
- *
  * @returns a codec whose `encode` throws {@link NotEncodableError} and whose `decode` throws `MalformedError`. Both
  * take time linear in the size of the value
  * @throws InvalidOptionError

@@ -94,8 +94,6 @@ export function hashBytes32(bytes: Uint8Array, bits = 0): number {
  * A 128-bit hash of a key: MurmurHash3 x64_128 of its UTF-8 bytes, as 32 hexadecimal digits. Has no accidental
  * collisions, and takes about twenty times as long as {@link hashKey32}.
  *
- * It avoids accidental collisions, but is about twenty times slower than `hashKey32`.
- *
  * @param seed - a 32-bit integer; each gives a different hash function. Default: 0
  */
 export function hashKey128(key: KeyLike, seed = 0): string {

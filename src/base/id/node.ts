@@ -48,9 +48,6 @@ let cachedIp: string | undefined;
  * Returns the gpid of this process. Equal options give the same gpid until the process ends, even if the clock changes.
  * The start time is `performance.timeOrigin`, in microseconds. Worker threads that create message ids need a `nonce`.
  *
- * If the clock jumps back and the pid repeats too, only a nonce tells two runs apart. One is added for pids below 300,
- * as in containers.
- *
  * @throws InvalidOptionError naming the option, its value and what is allowed
  */
 export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {

@@ -22,8 +22,6 @@ const scratchVotes: number[] = [];
  * In a system without members, `tally` returns `won` and `committedIndex` returns `Infinity`, so that `joint` can
  * ignore an empty group.
  *
- * `tally` and `committedIndex` take O(members) time and allocate nothing.
- *
  * @param votes - true for yes and false for no, by member; omit members that have not voted
  * @throws InvalidOptionError unless `votes` is an object of booleans; a Map is rejected
  */

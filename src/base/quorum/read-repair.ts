@@ -67,8 +67,6 @@ export interface ReadRepaired<Answer> {
  * except the one whose answer is returned. If the read quorum agrees but is no write quorum, it waits up to 25 ms for
  * the other reads before it writes.
  *
- * `readRepair` writes only if its reads do not find the newest version on a write quorum.
- *
  * @throws QuorumNotReachedError if the read or the write does not reach a quorum
  * @throws `signal.reason` if the signal aborts
  * @throws InvalidOptionError; DisjointQuorumsError if `system` has two quorums that share no member

@@ -159,11 +159,6 @@ export interface Requests extends AsyncDisposable {
  *
  * Costs one message each way, and one timer for all requests together.
  *
- * At most `maxServing` (4096) handlers run at once. `maxServingPerPeer` limits each peer, by default to half of
- * `maxServing`.
- *
- * A request costs one message in each direction, and all requests share one timer.
- *
  * @throws InvalidOptionError
  * @throws QuorateError with code `channel-in-use`
  */

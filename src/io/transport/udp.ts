@@ -19,7 +19,7 @@ import { UdpNode, type UdpTransport } from './udp/transport.js';
  * Host names are resolved every 30 s. Up to 1024 peers without an address get replies at their last source. Listen on
  * `::` for both IPv4 and IPv6.
  *
- * All peers share `maxQueuedBytes` (1 MiB). Datagrams beyond `receiveBufferBytes` are dropped without being counted.
+ * All peers share `maxQueuedBytes` (1 MiB).
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `address-in-use` when another program listens on the address, `address-unavailable`

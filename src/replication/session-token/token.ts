@@ -72,7 +72,7 @@ export function joinTokens(a: SessionToken | string, b: SessionToken | string): 
  * Updates a token after a shard was split. Each part inherits the position of the old shard, so that the session never
  * reads older data than it has seen. For servers that receive tokens from before the split.
  *
- * When a shard splits, both parts inherit its position: `splitToken(token, 'orders', ['orders-1', 'orders-2'])`.
+ * For example: `splitToken(token, 'orders', ['orders-1', 'orders-2'])`.
  *
  * @param parts - the names of the parts; the old name may be one of them
  */

@@ -189,8 +189,6 @@ export function plainCommand(payload: Uint8Array): Uint8Array {
  * sessions that stay unused from then on are evicted for new ones. Lowering `maxOutstanding` makes clients above the
  * new limit wait.
  *
- * After you lower `maxSessions`, new sessions evict those that have been idle since.
- *
  * @throws InvalidOptionError
  */
 export function sessionLimits(limits: Partial<SessionLimits>): Uint8Array {

@@ -86,9 +86,9 @@ export interface AsyncNodeHooks {
  *   then, the primary lists it in `status().problems` as `no-majority`.
  * - If a stopping primary's backup has just returned, the primary first waits until that backup is in sync, which takes
  *   about `maxLagMs`.
- * - A member whose address in `members` differs from the one in its log, and that finds no primary, marks the record by
- *   repeating the last element of `ends`. It takes over after three election timeouts. If a running primary removes the
- *   mark, the member is a clone.
+ * - A member whose address in `members` differs from the one in its log, and that finds no primary, marks the record in
+ *   the store. It takes over after three election timeouts. If a running primary removes the mark, the member is a
+ *   clone.
  * - If all members lose their disks, they refuse to start empty. The exception is a store that has been down since the
  *   first epoch began: the record then does not show that the cluster ever ran.
  * - The record keeps the ends of 64 epochs. An older token may get `session-lost` although nothing was lost. A token
@@ -97,7 +97,7 @@ export interface AsyncNodeHooks {
  *   next command waits for it again. Remove it, or use `acks: k`.
  * - A new primary takes a backup out of the set for `maxLagMs` if it answers later than `heartbeatIntervalMs`. On a
  *   high-latency link, raise that interval above the round-trip time.
- * - `cluster` is the random id assigned when the cluster was bootstrapped. A member of another cluster reports
+ * - The record's field `cluster` is a random id that is assigned at bootstrap. A member of another cluster reports
  *   `wrong-cluster` with both ids, and acts as it does without the store. It never replaces the record, even with
  *   `force`.
  * - On a backup, `ready()` resolves even without being in sync after twice the sum of `maxLagMs` and

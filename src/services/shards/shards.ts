@@ -113,9 +113,11 @@ const REJOIN_DELAY_MS = 100;
  * minutes. A `run` that lasts eight minutes resets the count. If such long runs fail on every process, one minute is
  * enough to reset it. If all shards fail on all processes, as when your database is down, they stay where they are.
  *
- * - `layout`: `{"count":64,"hash":"murmur3"}`; until you delete it.
- * - `members/TERM`: `{"id","address","term","prefers"}`; with the session of its member.
- * - `owners/SHARD`: the same, without `prefers`; with that session.
+ * The keys in the store:
+ *
+ * - `layout`: `{"count":64,"hash":"murmur3"}`. It stays until you delete it.
+ * - `members/TERM`: `{"id","address","term","prefers"}`. It ends with the session of its member.
+ * - `owners/SHARD`: the same, without `prefers`.
  *
  * A term identifies one session of a member. The revision of an `owners` key is the token. A process has one session
  * and one watch, however many shards it owns, and a move takes two writes. Calls do not touch the store.

@@ -95,13 +95,12 @@ export interface StreamParts {
  * fingerprint. A position that you store yourself is only an offset. In these cases a new process notices the loss only
  * while the position is beyond the end.
  *
- * A key or header value that is binary, has NUL or begins with `base64:` is written as `base64:` and its bytes:
- * `base64:AP8=`. A repeated header is a list: `base64:MQ==,Mg==`.
+ * Readers, groups and callers of `waitFor` in one process share their requests, if they got the stream with the same
+ * options.
  *
- * - Readers, groups and callers of `waitFor` in one process share their requests, if they got the stream with the same
- *   options.
- *
- * A binary or long key counts towards the 8 KiB of the headers. A copy gets a new `time`.
+ * With `format: 'bytes'`, a key or header value that is binary, has NUL or begins with `base64:` is written as
+ * `base64:` and its bytes: `base64:AP8=`. A repeated header is a list: `base64:MQ==,Mg==`. A binary or long key counts
+ * towards the 8 KiB of the headers. A copy of a record gets a new `time`.
  *
  * @typeParam Input - the data that is appended
  * @typeParam Data - the data as parsed by the stream's schema

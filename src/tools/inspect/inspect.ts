@@ -63,12 +63,11 @@ export interface Inspection extends AsyncDisposable {
  *
  * The search reads a bounded amount:
  *
- * - Jobs: id or `key`; the index of keys; a queue's newest 5,000 dead and 1,000 done jobs; its retries only if the key
- *   has one.
- * - Stuck records: id or `key`; each group's status.
- * - Dead letters: id or `key`; a group's oldest 20,000, or about 20 MB.
- * - Sagas: id; if stuck, also a part of the id; the ids of the oldest 1,000 stuck sagas, so `order-7` finds
- *   `ann/order-7`.
+ * - Jobs, by id or `key`: the index of keys, a queue's newest 5,000 dead and 1,000 done jobs, and its retries only if
+ *   the key has one.
+ * - Stuck records, by id or `key`: each group's status.
+ * - Dead letters, by id or `key`: a group's oldest 20,000, or about 20 MB.
+ * - Sagas, by id. The oldest 1,000 stuck sagas also match a part of the id, so `order-7` finds `ann/order-7`.
  *
  * Scans stop after 20,000 jobs or 2.5 s, and each list gives at most 25 matches. The page then says that the result is
  * partial, and what it left out. To search all jobs of a queue, use `quorate jobs list --key`.

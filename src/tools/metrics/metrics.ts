@@ -72,8 +72,6 @@ export const ownMetrics: readonly Metric<{ readonly errors: number; readonly mis
  * between. It has no `process_*` or `nodejs_*` metrics: get those from `prom-client`, and add this library's metrics to
  * its registry with `registerMetrics`.
  *
- * - Beyond `maxSeries`, the largest collectors and metrics are truncated, so small ones such as
- *   `quorate_raft_has_leader` are kept. `quorate_metrics_missing_series` counts the omitted series.
  * - OpenMetrics does not allow `_sum` and `_count` for a histogram with a negative bucket bound or sum, so only the
  *   Prometheus text format has them. It also does not allow a counter `jobs_total` alongside a gauge `jobs`, so that
  *   counter gets the type `unknown`.

@@ -42,8 +42,6 @@ export abstract class Member {
  * The base class of all strategies: it tracks the servers, and lists the active ones, which are up and have a weight.
  * That list is rebuilt at the first pick after a change, so many changes cost no more than one. A full or excluded
  * server stays active; see `candidates.ts`.
- *
- * A replicated log stores a name that is an address as that member's address.
  */
 export abstract class Members<M extends Member, Context = void> implements Balancer<Context> {
   readonly #members = new Map<string, M>();

@@ -29,7 +29,8 @@ export interface ChenNfdEOptions extends ExpectedArrivalOptions {
  *
  * O(1) per call; it stores a window of recent arrivals.
  *
- * After a pause, an old `ChenNfdE` keeps suspecting for 30 heartbeats, and an old `Bertier` waits far too long.
+ * Create a new detector when the sender restarts or resumes after a pause. The old one keeps suspecting for 30
+ * heartbeats.
  */
 export class ChenNfdE extends ExpectedArrival {
   /** @internal */

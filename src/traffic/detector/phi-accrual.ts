@@ -315,8 +315,6 @@ abstract class DeviationPhi extends PhiAccrual {
  * intervals in a row, it learns the new interval.
  *
  * O(1) per call; it stores a window of recent intervals.
- *
- * It adapts to a much slower sender after four false positives in a row.
  */
 export class LogisticPhi extends DeviationPhi {
   /** @throws InvalidOptionError */

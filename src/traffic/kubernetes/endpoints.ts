@@ -200,8 +200,7 @@ export class KubernetesEndpoints implements EndpointSource {
  *
  * - It retries with a backoff of up to 30 s, plus any `Retry-After`. An unusable address, port or zone is skipped and
  *   reported.
- * - A stalled watch can go unnoticed for ten minutes. Lower `watchMs` to shorten that. TCP keep-alive finds a dead
- *   connection sooner.
+ * - TCP keep-alive finds a dead connection sooner than `watchMs` does.
  * - Sizes: 16,384 endpoints per Service (`maxNodes`), and 16 MiB per response or event (`maxAnswerBytes`). Lists come
  *   in pages of 100 slices.
  * - Topology hints, traffic policies, and slices of the type `FQDN` are not used.

@@ -8,7 +8,7 @@ import type { Endpoint } from './endpoint.js';
  * - a list of names: `['a', 'b']`;
  * - a record of addresses by name: `{ a: '10.0.0.1:4100' }`, with `null` where the transport knows the address;
  * - a {@link MemberSource}. A name in it that is an address, such as `10.0.0.1:4100` or a URL, is dialed unless the
- *   transport has an address for it.
+ *   transport has an address for it. A replicated log stores such a name as that member's address.
  */
 export type Members = FixedMembers | MemberSource;
 

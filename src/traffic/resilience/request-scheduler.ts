@@ -54,9 +54,6 @@ export interface RequestSchedulerStatus {
  * `intervalMs`. In the second case the scheduler drops the newest request of the lowest priority, and does so more and
  * more often until the queue is short (like CoDel; Nichols & Jacobson 2012, "Controlling Queue Delay"). Under steady
  * load, low-priority requests may wait until they time out.
- *
- * With `queueTimeoutMs: Infinity`, a `RequestScheduler` is a plain queue. With a finite timeout, however long, it also
- * sheds load, unless you set `targetDelayMs: Infinity`.
  */
 export class RequestScheduler implements Policy, AsyncDisposable {
   readonly kind = 'concurrency-limit';

@@ -51,9 +51,6 @@ export interface AdaptiveThrottleStatus {
  * returns within a few round trips of the first success.
  *
  * O(1), without timers.
- *
- * A dead server gets one call every two minutes (`windowMs`), and traffic returns as soon as calls succeed. A call
- * counts when it ends, so add a `TimeLimit` to detect a server that hangs.
  */
 export class AdaptiveThrottle implements Policy {
   readonly kind = 'throttle';

@@ -109,9 +109,6 @@ export interface EnvironmentOptions extends VariablesOptions {
  * The keys of a record keep their spelling, and variables are matched against them: `SHOP_TENANTS__BIG_CORP__MAX_SIZE`
  * changes the tenant `big-corp`.
  *
- * For a service named `shop`, Kubernetes sets variables such as `SHOP_PORT=tcp://10.0.0.1:80`.
- * `environment({ prefix: 'SHOP_' })` ignores these variables unless you list them in `names`.
- *
  * @throws InvalidOptionError
  */
 export function environment(options: EnvironmentOptions = {}): ConfigSource {

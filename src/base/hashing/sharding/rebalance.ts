@@ -55,9 +55,6 @@ export interface PlanMovesOptions {
 /**
  * The moves from one map to another with the same shards. Pass `matchOrder` if primaries matter. O(shards).
  *
- * `planMoves(map, target, { matchOrder: true })` lists the moves from one map to another, if you choose the placement
- * yourself. Without `matchOrder`, the primaries may differ from the target's.
- *
  * @throws InvalidOptionError if the two maps do not have the same shards
  */
 export function planMoves(from: ShardMap, to: ShardMap, options: PlanMovesOptions = {}): Move[] {

@@ -41,8 +41,8 @@ export interface FileJournalStatus {
  * - On Windows, while a backup or another program has a file open, freeing disk space may wait for a later checkpoint.
  *   A replaced file can stay until the journal is next opened, even if `keysInUse()` no longer lists its key.
  * - Disk: each record adds 29 bytes plus its group name, and 40 more if encrypted. A segment is 16 MiB.
- * - Memory: 12 bytes for each record kept, and up to twice `maxQueuedBytes` (32 MiB) for each group. Records from one
- *   `read` may share memory, so copy records that you retain.
+ * - Memory: up to twice `maxQueuedBytes` (32 MiB) for each group. Records from one `read` may share memory, so copy
+ *   records that you retain.
  * - In the directory, `journal.json` has the cluster, the node, the format version, the checksum salt and the length at
  *   the last clean close. The name of a segment gives its first record's position, and a 28-byte segment is a
  *   placeholder for freed ones. A `….temporary` file is unfinished, and removed at the next open. `lock-…` is the lock.

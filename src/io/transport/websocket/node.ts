@@ -12,9 +12,6 @@ import { WebSocketNode, type WebSocketTransport } from './node/transport.js';
  *
  * With `listen: null`, `id` is optional and defaults to a random one. No two running processes may share an id.
  *
- * The connecting side pings every 25 s (`pingIntervalMs`), because proxies close idle connections. With
- * `pingIncoming: true`, a server pings too, and so notices pages that vanish behind a proxy.
- *
  * @throws InvalidOptionError
  * @throws QuorateError with code `missing-package` when `ws` is not installed, `address-in-use` when another program
  * listens on the address, `address-unavailable` when this machine cannot listen there

@@ -23,8 +23,6 @@ interface PeerCoordinate {
  *
  * There is an estimate for a member once it has answered a ping. With the defaults, pinging all members takes one
  * second per member.
- *
- * The median error is about 5 % in simulations of six regions, but single estimates can be far off.
  */
 export class Distances {
   readonly #membership: Pick<Membership, 'on' | 'off' | 'locate'>;

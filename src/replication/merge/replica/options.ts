@@ -21,9 +21,9 @@ export type MergePeers = Readonly<Record<NodeId, string | null>>;
 /**
  * Options of {@link openMergeReplica}.
  *
- * At `maxIncomingBytes`, the replica drops the largest transfer, reports `too-large`, counts it in
- * `status().droppedTransfers`, and does not fetch from its sender for a minute. Raise the limit, or restart or remove
- * that peer.
+ * A transfer that is dropped at `maxIncomingBytes` is reported as `too-large`, and counted in
+ * `status().droppedTransfers`. The replica then does not fetch from its sender for a minute. Raise the limit, or
+ * restart or remove that peer.
  */
 export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<NodeOptions, 'transport'>, ReportOptions {
   /** The type of each value, by name. A replica whose shape has more values can join running replicas. */

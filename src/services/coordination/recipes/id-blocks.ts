@@ -76,11 +76,9 @@ export function skipAfterRestore({ engine }: CoordinationStore, revision: bigint
  * embedded store is restored from a backup, the numbers jump ahead to 15-digit values, to skip those issued since the
  * backup, unless you give `first`.
  *
- * - Without `first`, ids jump ahead to 15 digits after a restore of the embedded store. On Redis, a new counter starts
- *   from the current time (16 digits), so that it stays ahead of old ids after data loss. For a 32-bit column, set
- *   `first`.
- * - On Redis, which can lose writes in any failover, `IdBlocks` warns. `unsafe: true` turns off the warning and the
- *   time-based start.
+ * On Redis, a new counter starts from the current time (16 digits), so that it stays ahead of old ids after data loss.
+ * For a 32-bit column, set `first`. Since Redis can lose writes in any failover, `IdBlocks` warns there. `unsafe: true`
+ * turns off the warning and the time-based start.
  */
 export class IdBlocks {
   readonly #store: CoordinationStore;

@@ -43,8 +43,8 @@ const MAX_RESERVED = 4;
  * Use it to limit load. Its tokens do not work as fencing tokens, so a resource cannot use them to refuse a former
  * holder. If one extra holder would do harm, use a `Mutex` for each permit.
  *
- * Waiting processes take turns, and each takes permits for several of its calls at once. A new call goes ahead of them
- * only if the free permits outnumber the waiting processes, or if more than four permits are free.
+ * A waiting process takes permits for several of its calls at once. There are permits to spare if the free ones
+ * outnumber the waiting processes, or if more than four are free.
  */
 export class Semaphore {
   readonly #store: CoordinationStore;

@@ -56,6 +56,9 @@ export interface NatsStreamsOptions
  * - `Quorate-Id`: with replicas: the id. `Nats-Msg-Id` then names the previous message, so that only one message can
  *   follow it.
  * - `Quorate-Erased`: the tombstone of an erased key.
+ *
+ * Costs:
+ *
  * - A process has 2 connections. While it follows a stream, it asks for the state of each partition once per `pollMs`.
  * - A consumer that keeps up makes about five API requests for a record that arrives alone. A read of more than 32
  *   messages creates and deletes a JetStream consumer, which in a cluster involves all servers.

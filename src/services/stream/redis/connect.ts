@@ -37,16 +37,19 @@ const GROUPS_POLL_MS = 1000;
  * their offsets. Set `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. This function warns if
  * the server has no append-only file, or evicts keys.
  *
- * - up to about 200 bytes for each record with your own id, for seven days. A stream remembers the last 262,144, in
- *   about 50 MiB: three hours at 24 per second. With a lower `maxBytes` it remembers one per 200 bytes of that limit,
- *   and at `maxmemory` it evicts more, but it always keeps the last 16,384. `deduplicationWindowMs` in
- *   `stream.status()` is the current deduplication window;
- * - `stream:NAME:PARTITION`: stream; the records.
- * - `stream:NAME`: hash; `format` (1), the options, the bounds of each partition, the index of versions, hashes of
- *   records with your own ids.
- * - `stream:NAME:ids:0`, `stream:NAME:ids:1`: hash; recent ids.
- * - `streams`: sorted set; the names. Appends are announced on the channel with this name.
- * - Those of the store: groups, under `stream/` and `shards/`. Redis's own consumer groups are not used.
+ * Each record with your own id takes up to about 200 bytes for seven days. A stream remembers the last 262,144, in
+ * about 50 MiB: three hours at 24 per second. With a lower `maxBytes` it remembers one per 200 bytes of that limit, and
+ * at `maxmemory` it evicts more, but it always keeps the last 16,384. `deduplicationWindowMs` in `stream.status()` is
+ * the current deduplication window.
+ *
+ * The keys, after the prefix:
+ *
+ * - `stream:NAME:PARTITION`: a Redis stream with the records.
+ * - `stream:NAME`: a hash with `format` (1), the options, the bounds of each partition, the index of versions, and
+ *   hashes of records with your own ids.
+ * - `stream:NAME:ids:0`, `stream:NAME:ids:1`: hashes with recent ids.
+ * - `streams`: a sorted set of the names. Appends are announced on the channel with this name.
+ * - The store's keys under `stream/` and `shards/` hold the groups. Redis's own consumer groups are not used.
  *
  * `XRANGE quorate:stream:orders:0 - +` shows the fields `time`, `bytes`, `id` and `data` (JSON), and `key`, `version`
  * and `headers` (JSON) where a record has them. The id of an entry is its offset, a hyphen, and the bytes of the

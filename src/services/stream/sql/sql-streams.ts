@@ -74,6 +74,8 @@ function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'da
  * Creates streams in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or a newer version. Records can be appended
  * inside your own transaction, with the option `query` of `append`. This call sends no request.
  *
+ * The tables, after the prefix:
+ *
  * - `_streams`: the name, id, layout and limits of each stream.
  * - `_partitions`: the first and the next offset of each partition, by `part`: the id of its stream, `/` and its
  *   number.
@@ -83,10 +85,11 @@ function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'da
  *   to trimmed records.
  * - `_positions`: the positions for exactly once; with another `prefix`, name it in the option `table` of `consume`.
  * - `_head`, `_sessions`, `_entries`: the groups, unless you pass `store`.
- * - A trimmed record with your own id is still recognized by its id, key and data, until seven days after its append.
- *   Each takes about 400 bytes, which `maxBytes` does not count. Later trims free that space. A stream remembers the
- *   last 1,048,576, or one per 400 bytes of a lower `maxBytes`. Each partition has an equal share, and at least 16,384.
- *   `deduplicationWindowMs` in `stream.status()` is the current deduplication window.
+ *
+ * A trimmed record with your own id is still recognized by its id, key and data, until seven days after its append.
+ * Each takes about 400 bytes, which `maxBytes` does not count. Later trims free that space. A stream remembers the last
+ * 1,048,576, or one per 400 bytes of a lower `maxBytes`. Each partition has an equal share, and at least 16,384.
+ * `deduplicationWindowMs` in `stream.status()` is the current deduplication window.
  *
  * An id is deduplicated for at least two minutes, so the row of a younger record stays after a trim, until a later trim
  * or sweep. In a stream without retention, such as a dead letter stream, that row keeps only its id and a hash.

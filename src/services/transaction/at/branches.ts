@@ -62,9 +62,9 @@ export interface AtOptions extends LogOptions {
  * - If a MariaDB or MySQL `timestamp` falls in the repeated hour at the end of daylight saving time, the undo runs in
  *   UTC. Your triggers see that time zone.
  *
- * Without `ALTER`, `install` drops and recreates its tables and triggers, and warns. Do not run branches while it does
- * so. It also warns if changes cascade to a table that the user has no permission to install. With `strict`, both fail
- * with `no-permission`.
+ * Without the `ALTER` privilege in MariaDB and MySQL, `install` drops and recreates its tables and triggers, and warns.
+ * Do not run branches while it does so. `install` also warns if changes cascade to a table that the user has no
+ * permission to install. With `strict`, both fail with `no-permission`.
  *
  * - If a column is missing and a new one has its position, `install` treats it as renamed. In MariaDB and MySQL, call
  *   `install` between dropping the last column and adding one of the same type.

@@ -11,9 +11,9 @@ import { sharedTurn } from './outcome-queue.js';
 /**
  * Options of `openCoordinator`. `onError` gets errors of the store, and errors with code `needs-attention`.
  *
- * - Without an `id`, an equal value counts as a redelivery. After the first event or timeout of a name, a new value is
- *   accepted only once the saga has selected that name. An event with neither `id` nor value counts again after an
- *   event of another name.
+ * - For an event without an `id`, an equal value counts as a redelivery. After the first event or timeout of a name, a
+ *   new value is accepted only once the saga has selected that name. An event with neither `id` nor value counts again
+ *   after an event of another name.
  * - A saga that ends with unread events reports them to `onError`, or warns if it has not called `select`. The check is
  *   skipped if it commits within a second and has never waited for an event.
  * - An XA step also stores step results, so that another process can continue.

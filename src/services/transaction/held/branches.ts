@@ -60,14 +60,10 @@ export interface HeldOptions extends ReportOptions {
  * database ends. If that happens between its vote and its COMMIT, other branches may be committed, and `confirm` of
  * this one throws `branch-lost`. Use `XaBranches` where that must not happen.
  *
- * - A branch that receives no decision within 8 s (`askAfterMs`) asks the store. It rolls back if the store does not
- *   answer, or if nothing is decided within 60 s (`maxHoldMs`). Once it has voted, it keeps its locks until it learns
- *   the decision.
- *
  * Two kinds of branch do not vote: one that finishes after the pivot has begun, and one behind your own `confirm`
- * function, for example in another service. Their window starts at `run`, and includes both timeouts. Behind
- * your own functions, call `run`, `confirm` and `cancel` in the same process; even a graceful restart loses the branch,
- * so prefer `XaBranches` or `AtBranches` there.
+ * function, for example in another service. They can be lost from `run` on, including by `askAfterMs` and `maxHoldMs`.
+ * Behind your own functions, call `run`, `confirm` and `cancel` in the same process; even a graceful restart loses the
+ * branch, so prefer `XaBranches` or `AtBranches` there.
  */
 export class HeldBranches {
   readonly #fence: BranchFence;

@@ -103,8 +103,6 @@ const MANUAL_SETTLEMENT = 'by hand';
  *   step together. A UUID leaves 27 for the step. PostgreSQL allows 189 bytes for all three. A non-ASCII character
  *   takes 6 bytes or more. The counter that a saga adds to a repeated step does not count (in PostgreSQL, if the
  *   coordinator is a lowercase UUID). Longer names fail with `invalid-option` before any work is done.
- * - In MariaDB and MySQL, a prepared branch belongs to its connection. Up to `maxKept` (4) pooled connections wait 100
- *   ms for the decision; others are closed, which is slower. Keep `maxKept` below the pool size.
  * - If a coordinator's machine stops while a connection holds a prepared branch, the branch stays locked until the
  *   database drops the connection (`wait_timeout` or `KILL`).
  */

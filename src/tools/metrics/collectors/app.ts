@@ -26,8 +26,7 @@ import { coordinatorGauges, countStore, storeGauges } from './transactions.js';
  *
  * Instances with identical labels are distinguished by a `number` label, starting at 1.
  *
- * Workers are labelled with `queue`, consumers with `stream` and `group`, and rate limits with `limit`, even if you
- * create them later.
+ * Workers are labelled with `queue`, consumers with `stream` and `group`, and rate limits with `limit`.
  *
  * @throws InvalidOptionError
  */

@@ -68,8 +68,7 @@ const STEP_SPAN_NAMES = { run: 'step', cancel: 'compensate', confirm: 'confirm' 
  * record, from a saga's start to its steps, and from an outbox with `traces` to the inbox. Requests, proposals and
  * calls to the library's own states get a span only inside a trace, so polls and keep-alives create no spans.
  *
- * - Polls and keep-alives make no spans. If you also instrument your database driver, set its `requireParentSpan`
- *   option.
+ * - If you also instrument your database driver, set its `requireParentSpan` option.
  * - You get a warning if no SDK is registered, or it uses another copy of `@opentelemetry/api`.
  * - A saga's trace is stored before the first step, which costs up to two more writes if that step uses `inDatabase`.
  * - `continueAsNew` keeps the trace, but an endless saga begins a new one every 100 runs. A worker also begins a new

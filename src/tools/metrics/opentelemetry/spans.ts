@@ -39,8 +39,6 @@ interface Meter {
  * `rpc.client.call.duration` or `rpc.server.call.duration`. Traces continue from client to server. It replaces the
  * `tracing` middleware, which works without the OpenTelemetry package.
  *
- * `callSpans` also records `rpc.client.call.duration` and `rpc.server.call.duration`.
- *
  * @throws InvalidOptionError
  */
 export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): CommonMiddleware {

@@ -65,8 +65,6 @@ export interface ProgramOptions {
  * - While its output is copied, a program is briefly paused with SIGSTOP, so no line is lost.
  * - Environment variables with names like `db.url` reach a program only if `/usr/bin/env` supports `-S` (GNU
  *   coreutils), or if `/bin/sh` passes them on.
- * - A percentage in `maxUnavailable` is rounded down, to at least 1. Programs that are not ready count towards this
- *   limit.
  * - When a gate command exits, the agent stops any processes that it started. If a gate throws, cannot start or takes
  *   more than 30 s, the agent reports `gate-failed`.
  * - When it stops a program, the agent also stops processes that left its process group, recognising them by an

@@ -79,8 +79,6 @@ const RANKS: Readonly<Record<PointFault, Partial<Record<FaultPhase, number>>>> =
  *
  * Most of the time that `withFaults` waits for a recovery is skipped, and does not count against `timeoutMs`.
  *
- * Among later visits, those that follow different calls, such as another kind of request, come first.
- *
  * If a run has a long retry, its replay also runs the scenario without the fault, and then again with it.
  *
  * @param scenario - creates its fakes, calls `openTestApp`, does its work in `withFaults`, and throws if the result is

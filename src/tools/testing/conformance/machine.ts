@@ -30,8 +30,6 @@ const MAX_WAKES = 100;
  *
  * Takes O(runs · steps · size of the state).
  *
- * The running time of the machine kit is proportional to runs × inputs × state size.
- *
  * @throws InvalidOptionError
  */
 export function machineCases<Message, Command, Output, Write, State>(

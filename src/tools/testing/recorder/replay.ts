@@ -74,8 +74,6 @@ export interface ReplayResult {
  * - Over sockets, a busy machine lengthens delays, but never shortens them.
  * - Messages that arrived together from one peer are replayed together. Messages from two peers may be split over two
  *   event-loop turns.
- * - A real node never sends exactly the same messages in two runs. The options `normalise`, `stream`, `covers` and
- *   `plays` say which differences to ignore.
  *
  * @throws InvalidOptionError; the signal's reason if `signal` aborts; any error that `open` throws
  */

@@ -58,9 +58,6 @@ export interface FollowEndpointsOptions extends LogOptions {
  * rejects a server's weight, that server stays unchanged. A source reports its own failed queries. Only `onError` is
  * told about an empty list from a registry.
  *
- * In lists from a registry or `memberEndpoints`, each entry comes from a different process, so only the invalid entries
- * are skipped.
- *
  * @throws InvalidOptionError for an invalid option; the signal's reason if it aborts; any error that the source throws
  */
 export async function followEndpoints(

@@ -39,8 +39,8 @@ export interface ConnectionLimitsOptions {
  * O(1) per request. A pick takes O(servers) if the strategy's first choice is full.
  *
  * - After `close()`, `acquire` rejects with the code `closed`.
- * - Every layer around a `ConnectionLimits` has `acquire` too. In TypeScript, it is an optional method of `Balancer`.
- *   If each group has its own limits, the groups share one queue.
+ * - In TypeScript, `acquire` is an optional method of `Balancer`. If each group has its own limits, the groups share
+ *   one queue.
  * - After a failed connection, a retry waits in the queue for another server. While an attempt is running, a hedged
  *   request is sent only if a server is free.
  */

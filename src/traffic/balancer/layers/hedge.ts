@@ -59,7 +59,7 @@ export interface HedgeOptions extends FailureRule {
  * Use it only for idempotent requests. It does not help when all servers are slow. Takes the same arguments as
  * `retrying`.
  *
- * An attempt that loses to a hedge counts only if several other requests hang on that server.
+ * An attempt that loses to a hedge counts against its server only if several other requests hang there.
  *
  * @param send - sends the request to one server. It should reject if that server fails
  * @throws the error of the last attempt, if all fail; NoNodeError if no server is available; the signal's reason if it

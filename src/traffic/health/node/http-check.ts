@@ -46,9 +46,6 @@ export interface HttpCheckOptions extends HttpExpectation {
  *
  * The check fails with {@link HealthCheckError}.
  *
- * `httpCheck` follows no redirects, and opens a new connection each time, so checks from many clients can become a real
- * load.
- *
  * @throws InvalidOptionError
  */
 export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {

@@ -113,9 +113,7 @@ export interface RunningReverseProxy extends ReverseProxy {
  * - A response must begin within 30 s (`timeoutMs`). It may then stall for up to 5 min (`silenceTimeoutMs`).
  * - A response head beyond `maxHeaderBytes` (16 KiB) gives 502, and is not retried.
  *
- * `--max-semi-space-size=1` saves about 20 MB at some cost in speed.
- *
- * To send `X-Forwarded-Prefix` or `X-Real-IP`, use `requestHeaders`: the proxy drops them from `request.headers` too.
+ * The Node.js flag `--max-semi-space-size=1` saves about 20 MB at some cost in speed.
  *
  * @throws InvalidOptionError
  */

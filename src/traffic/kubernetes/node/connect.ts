@@ -66,8 +66,6 @@ const POD_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount';
  * With `url`, the pod's files are read only if `serviceAccountFolder` names them, so the pod's token is never sent to
  * another cluster.
  *
- * The call itself sends no request, so your program can start while the API server is down.
- *
  * @throws InvalidOptionError if an option is invalid, or if the program runs outside a pod and `url` is not set
  * @throws QuorateError with code `invalid-config` if a file of the service account cannot be read
  */

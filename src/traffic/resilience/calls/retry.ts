@@ -86,8 +86,8 @@ export interface RetryStatus {
  *
  * While a breaker inside it runs its probe, it retries after `maxBackoffMs` at the latest.
  *
- * It follows `Retry-After` up to `maxBackoffMs`, and does not repeat an invalid request (such as status 400) or an RPC
- * handler's own error code (such as `sold-out`).
+ * It follows `Retry-After` up to `maxBackoffMs`, and does not retry an RPC handler's own error code, such as
+ * `sold-out`.
  */
 export class Retry implements Policy {
   readonly kind = 'retry';

@@ -213,21 +213,20 @@ function notGrpc(): Response {
  * - A `oneof` has its name in camel case.
  * - Every edition is described as 2023, with its features on fields and enums.
  *
- * These limits also apply to the other protocols. A gRPC server's budgets are at least four times its
+ * The limits below also apply to the other protocols. A gRPC server's budgets are at least four times its
  * `maxMessageBytes`.
  *
- * - 2,048 large requests are waiting: Further requests that would wait fail with `overloaded`.
- * - A large request is being decompressed: It counts as the largest allowed message, up to a quarter of the budget.
- * - A gRPC connection has a whole budget of unread responses: Its unary calls wait before their handlers run.
- * - Unread responses exceed three budgets: Those without progress for 5 s are dropped: over HTTP and gRPC, only once
+ * - While 2,048 large requests are waiting, further requests that would wait fail with `overloaded`.
+ * - While a large request is decompressed, it counts as the largest allowed message, up to a quarter of the budget.
+ * - If a gRPC connection has a whole budget of unread responses, its unary calls wait before their handlers run.
+ * - If unread responses exceed three budgets, those without progress for 5 s are dropped: over HTTP and gRPC, only once
  *   others have waited for 15 s.
- * - They reach four budgets, or three on one connection: Further large responses wait. Over TCP they fail with
+ * - If they reach four budgets, or three on one connection, further large responses wait. Over TCP they fail with
  *   `reply-dropped` and the outcome `unknown`.
- * - A whole budget of one method's responses waits: New calls of that method wait before their handlers run.
- * - A handler changes a value that it returned, while it waits: The call fails with `overloaded` and the outcome
+ * - If a whole budget of one method's responses waits, new calls of that method wait before their handlers run.
+ * - If a handler changes a returned value that is still waiting, the call fails with `overloaded` and the outcome
  *   `unknown`.
- * - A stalled call is ended: A request gets `overloaded`. An unread gRPC or HTTP response is reset, and reported to
- *   `onError`.
+ * - A stalled request ends with `overloaded`. An unread gRPC or HTTP response is reset, and reported to `onError`.
  *
  * `httpHandler` and the etcd JSON gateway cannot see connections, so they count each request as one. `httpHandler` does
  * not count responses up to 256 KiB, and its middleware sees a unary call end when the response begins.

@@ -53,10 +53,11 @@ export interface HttpHandlerOptions extends LogOptions {
  * - The `onError` of `httpHandler` is called for bodies that a framework has already read, and for stalled responses.
  *   Handler errors go to the server's `onError`.
  *
- * On the wire. The client sends the metadata `quorate-exact` and `quorate-parsed`, which a CORS policy must allow.
- * `httpClient` also adds `; quorate=parsed` to the content type, for gateways that drop unknown headers. The server
- * then marks the output as parsed, and lists its dates and bytes. It refuses other class instances. Callers such as
- * curl get the parsed value alone, with dates as ISO strings. An HTTP request without a body has the input `undefined`.
+ * With a service's `parseOutput: 'server'`, the client sends the metadata `quorate-exact` and `quorate-parsed`, which a
+ * CORS policy must allow. `httpClient` also adds `; quorate=parsed` to the content type, for gateways that drop unknown
+ * headers. The server then marks the output as parsed, and lists its dates and bytes. It refuses other class instances.
+ * Callers such as curl get the parsed value alone, with dates as ISO strings. An HTTP request without a body has the
+ * input `undefined`.
  *
  * Turn that option on in clients first. They parse any output that a server has not parsed. A client without the
  * option, or with Protobuf or a custom codec, parses the server's result again. If that would change the value, the

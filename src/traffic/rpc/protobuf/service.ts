@@ -48,11 +48,11 @@ export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptio
  * A value of another type is converted, so a handler can return a database row. You get one warning for each message
  * type and kind of conversion.
  *
- * - Any: `null`, which is not sent.
- * - A number: `'42'`, a bigint, a boolean, a decimal object. An integer drops a fraction of up to 10⁻⁸ of its value, as
- *   in `Date.now() / 1000`.
- * - `string`: a number, a boolean, an object with its own `toString`. A lone surrogate becomes U+FFFD.
- * - `bool`: truthy and falsy values, such as 1 and 0.
+ * - Any field accepts `null`, which is not sent.
+ * - A number accepts `'42'`, a bigint, a boolean or a decimal object. An integer drops a fraction of up to 10⁻⁸ of its
+ *   value, as in `Date.now() / 1000`.
+ * - A `string` accepts a number, a boolean, or an object with its own `toString`. A lone surrogate becomes U+FFFD.
+ * - A `bool` accepts truthy and falsy values, such as 1 and 0.
  *
  * A value is rejected if converting it would change its meaning:
  *
@@ -67,9 +67,9 @@ export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptio
  * and get a warning: send `{ nullValue: 0 }` and `{ structValue: {} }`. Everything nested in a plain value is treated
  * as plain too. An object that would arrive empty is rejected, such as `{ minutes: 5 }` for a `Duration`.
  *
- * Unknown keys are skipped. If a key appears twice, the last one wins; a field that appears under both of its names is
- * rejected. `httpClient` streams are newline-delimited ProtoJSON, so client and server must both use `protobufService`
- * for them.
+ * In JSON, unknown keys are skipped. If a key appears twice, the last one wins; a field that appears under both of its
+ * names is rejected. `httpClient` streams are newline-delimited ProtoJSON, so client and server must both use
+ * `protobufService` for them.
  *
  * The schemas of a `protobufService` follow Standard JSON Schema (`draft-2020-12` and `draft-07`), and describe the
  * JSON that quorate writes. The OpenAPI document is generated from them.

@@ -117,7 +117,8 @@ const MAX_EXPIRED_PER_PICK = 2;
  *
  * Above `maxSessions` (100,000, or 22 MB with 32-character keys), it evicts the least recently used session.
  *
- * Its requests wait their turn in the queue, even if their server is draining and free.
+ * Under `ConnectionLimits`, a session's requests wait their turn in the queue, even if their server is draining and
+ * free.
  *
  * @typeParam Context - the argument of `pick`, such as a request, from which `key` extracts the key
  */
