@@ -19,11 +19,6 @@ import '../embedded/add-job-type.js';
 /**
  * Opens an application with a `state` on the engine that a URL names. This is a copy of the last overload. It comes
  * first so that a URL of type `any` does not match the `Database` overload.
- *
- * On PostgreSQL, an app adopts an existing `connectPostgres` store, in the schema `quorate` or the one that `prefix`
- * names. A new app in `public` that is opened with a URL creates such a store, provided that its role has permission,
- * and that the schema is neither named after a role nor on the search path. The choice is made at the first start, and
- * all later processes follow it. A dump of such an app must include both schemas.
  */
 export function openApp<State extends AnyState = never>(
   url: [State] extends [never] ? never : string | undefined,
@@ -44,6 +39,11 @@ export function openApp(
 /**
  * Opens all parts of an application on the engine that a URL names, and loads only that engine. On a database server it
  * creates missing tables. A member or a client resolves without waiting for a leader.
+ *
+ * On PostgreSQL, an app adopts an existing `connectPostgres` store, in the schema `quorate` or the one that `prefix`
+ * names. A new app in `public` that is opened with a URL creates such a store, provided that its role has permission,
+ * and that the schema is neither named after a role nor on the search path. The choice is made at the first start, and
+ * all later processes follow it. A dump of such an app must include both schemas.
  *
  * @param url - `memory:`, `quorate://a=HOST:PORT,b=HOST:PORT`, `sqlite:FILE`, `postgres://`, `mysql://`, `mariadb://`
  *   or `redis://`. The command line reads the same URL from `QUORATE_URL`. `undefined` is refused.
