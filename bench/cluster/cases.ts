@@ -14,8 +14,7 @@ export interface Subject {
   measure?(options: LoadOptions): Promise<LoadResult & { readonly cost: Cost }>;
   stop(): Promise<void>;
   /** Starts the processes before each block of rounds, and ends them between two blocks. */
-  start?(): Promise<unknown>;
-  restart?(): Promise<void>;
+  readonly blocks?: Pick<Case, 'start' | 'restart'>;
 }
 
 /** A cluster that has new processes in each block of rounds. */
@@ -28,9 +27,8 @@ export function restartable(open: () => Promise<Subject>): Subject {
   };
   return {
     load: (options) => start().then((cluster) => cluster.measure?.(options) ?? cluster.load(options)),
-    start,
     stop,
-    restart: stop,
+    blocks: { start, restart: stop },
   };
 }
 
@@ -63,6 +61,5 @@ function caseOf(clients: number, subject: Subject, peer: string | null): Case {
       details.push({ name: `CPU of the ${role}`, unit: 'ns/op', value });
     return { value: opsPerSecond, details };
   };
-  const blocks = subject.restart && { start: () => subject.start!(), restart: () => subject.restart!() };
-  return { name: `${clients} clients`, unit: 'ops/s', measure, ...blocks, ...(peer !== null && { peer }) };
+  return { name: `${clients} clients`, unit: 'ops/s', measure, ...subject.blocks, ...(peer !== null && { peer }) };
 }
