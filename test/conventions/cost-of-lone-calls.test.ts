@@ -22,17 +22,17 @@ const MEMBERS = { a: null, b: null, c: null };
 
 afterEach(() => void vi.restoreAllMocks());
 
-function callsOf(object, name: string): () => number {
-  const spy = vi.spyOn(object, name);
+function callsOf(object: object, name: string): () => number {
+  const spy = vi.spyOn(object as Record<string, () => unknown>, name);
   return () => spy.mock.calls.length;
 }
 
 /** Counts the immediates and timers of the real event loop. */
 function eventLoopCounters(): Counters {
-  const created = { Immediate: 0, Timeout: 0 };
-  const hook = createHook({ init: (_id, kind) => void (kind in created && created[kind]++) }).enable();
+  const created: Record<string, number> = { Immediate: 0, Timeout: 0 };
+  const hook = createHook({ init: (_id, kind) => void (kind in created && created[kind]!++) }).enable();
   onTestFinished(() => void hook.disable());
-  return { turns: () => created.Immediate, timers: () => created.Timeout };
+  return { turns: () => created.Immediate!, timers: () => created.Timeout! };
 }
 
 /** The median counts of a call in a steady series. The median leaves out heartbeats and shared timers. */
@@ -94,7 +94,11 @@ async function openStore() {
 
 it('a Raft proposal takes one round trip to each follower, and one fsync on each member', async () => {
   const { options, run, count, closeAtEnd } = virtualCluster();
-  const stateMachine = { apply: (commands) => commands.map(() => null), snapshot: () => [], restore: async () => {} };
+  const stateMachine = {
+    apply: (commands: readonly unknown[]) => commands.map(() => null),
+    snapshot: () => [],
+    restore: async () => {},
+  };
   const nodes = await run(Promise.all(options.map((each) => RaftNode.open({ ...each, stateMachine }))));
   closeAtEnd(nodes);
   await run(Promise.all(nodes.map((node) => node.ready())));
@@ -120,7 +124,8 @@ it('an RPC over TCP takes one write on each side, and neither a timer nor anothe
   await using serving = await openTcpTransport({ id: 'server', cluster: 'c', listen: { host: '127.0.0.1', port: 0 } });
   const addresses = { server: serving.address! };
   await using transport = await openTcpTransport({ id: 'client', cluster: 'c', listen: null, addresses });
-  await using _ = rpcServer({ services: [implement(echo, { say: (text) => text })] }).listen(serving);
+  await using server = rpcServer({ services: [implement(echo, { say: (text) => text })] });
+  server.listen(serving);
   await using client = rpcClient({ transport, servers: ['server'] });
   await client.ready();
   const counters = { writes: callsOf(Socket.prototype, 'write'), ...eventLoopCounters() };
@@ -138,7 +143,9 @@ it('a rate limiter on Redis sends one script, without waiting for another turn',
 
 it('a rate limiter on PostgreSQL sends one statement, and times only its wait for the pool', async () => {
   const client = {
-    query: async (text, [id]) => ({ rows: /^INSERT|AS size/.test(text) ? [{ id, debt: 0, size: 0 }] : [] }),
+    query: async (text: string, [id]: unknown[]) => ({
+      rows: /^INSERT|AS size/.test(text) ? [{ id, debt: 0, size: 0 }] : [],
+    }),
     release() {},
   };
   const counters = {
