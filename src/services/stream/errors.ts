@@ -41,13 +41,14 @@ export function versionConflict({ name }: StreamInfo, key: string, expected: num
   return Object.assign(new QuorateError('conflict', message), { actualVersion: version });
 }
 
-/**
- * Rebuilds an append error from the embedded engine's result. That result carries only `code` and `message`, so a
- * conflict's `actualVersion` is parsed from the message.
- */
-export function refusalOf({ code, message }: Pick<QuorateError, 'code' | 'message'>): QuorateError {
-  const version = /has version (\d+), and \d+ was expected;[^"]*$/.exec(message)?.[1];
-  return Object.assign(new QuorateError(code, message), version && { actualVersion: Number(version) });
+/** The fields of an append error that the embedded engine sends to its clients. */
+export type Refusal = Pick<QuorateError, 'code' | 'message' | 'actualVersion'>;
+
+/** Rebuilds an append error from the embedded engine's result. */
+export function refusalOf({ code, message, actualVersion }: Refusal): QuorateError {
+  // Compatibility: members up to 1.0.0 send a conflict's version only in the message, and their clients read it there.
+  const version = actualVersion ?? /has version (\d+), and \d+ was expected;[^"]*$/.exec(message)?.[1];
+  return Object.assign(new QuorateError(code, message), version !== undefined && { actualVersion: Number(version) });
 }
 
 /**

@@ -7,6 +7,7 @@ import { isBytes, joinBytes } from '../../../base/core/bytes.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import type { WithPayloadLimit } from '../../../replication/state/client.js';
 import { MAX_PARTITIONS, type StreamDefinition } from '../engine.js';
+import type { Refusal } from '../errors.js';
 import type { Nonces } from './data-keys.js';
 import { isIntact, locateRecords } from './frames.js';
 import type { RecordLocation } from './partition.js';
@@ -105,7 +106,7 @@ export const FORMAT_2_FEATURE = 'streams-2';
 export type Command = (Change | TrimChange | Format2Change) & CommandStamp;
 
 /** The result of an append. */
-export type AppendOutcome = readonly [added: number, next: number, version: number] | { code: string; message: string };
+export type AppendOutcome = readonly [added: number, next: number, version: number] | Refusal;
 
 /** The answer to `read`. */
 export type Page = { readonly frames: Uint8Array; readonly next: number; readonly end: number };

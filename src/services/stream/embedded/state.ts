@@ -284,7 +284,10 @@ export class StreamsState {
     const { partition, bytes, records } = append;
     const { end, keys, seed } = partition;
     const refused = info.versioned ? this.#findRefusal(info, append, stamp) : undefined;
-    if (refused !== undefined) return { code: refused.code, message: refused.message };
+    if (refused !== undefined) {
+      const { code, message, actualVersion } = refused;
+      return { code, message, ...(actualVersion !== undefined && { actualVersion }) };
+    }
     const segmentBytes = Math.min(stamp.segmentBytes, Math.max(maxPartitionBytes(info) / 4, SMALL_SEGMENT_BYTES));
     const [before, keysBefore] = [end.offset, keys.size];
     let version: number | undefined;
