@@ -5,10 +5,12 @@
 export { backOffMs, exponentialMs, backOffUntilWoken, retryForever, retryTemporary, retryWhile } from './back-off.js';
 export type { BackOff, RetryOptions } from './back-off.js';
 export { Batch } from './batch.js';
+export { CachedTime } from './cached-time.js';
 export { Deadlines } from './deadlines.js';
 export { Feed } from './feed.js';
 export { Interruptible } from './interruptible.js';
 export { KeyedMutex } from './keyed-mutex.js';
+export { optionalSleep, timerBackup } from './lost-timers.js';
 export { deferred, unlessAborted, waitAtMost, watchTimeout, withTimeout } from './timeout.js';
 export type { Deferred, WaitLimit } from './timeout.js';
 export { sleep, sleepInBackground, WakeablePause } from './sleep.js';

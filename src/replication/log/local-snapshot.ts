@@ -6,8 +6,8 @@ import { copyBytes } from '../../base/core/bytes.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import { isPromise } from '../../base/core/callback-results.js';
-import { mayLoseTimers, systemClock } from '../../base/core/system.js';
-import { Interruptible, onDeadline, sleep, soon } from '../../base/waiting/index.js';
+import { systemClock } from '../../base/core/system.js';
+import { Interruptible, onDeadline, optionalSleep, soon } from '../../base/waiting/index.js';
 import { checkChunk, iteratorOf, type Chunks } from './snapshot-contract.js';
 import { SnapshotPacer } from './snapshot-pacer.js';
 
@@ -166,7 +166,7 @@ export class LocalSnapshot {
       this.#noProgressMs = 0;
       const pauseMs = isPaced ? this.pacer.pauseMsAfter(startedAt) : 0;
       yield next.value;
-      if (pauseMs > 0 && !mayLoseTimers()) await sleep(clock, pauseMs);
+      if (pauseMs > 0) await optionalSleep(clock, pauseMs);
     }
   }
 

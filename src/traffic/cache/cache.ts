@@ -2,8 +2,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { ignoreRejection } from '../../base/core/callback-results.js';
-import { checkSignal } from '../../base/waiting/index.js';
-import { CachedTime } from './cached-time.js';
+import { CachedTime, checkSignal } from '../../base/waiting/index.js';
 import { EvictionQueue } from './eviction-queue.js';
 import { Entry, type EvictionPolicy } from './entry.js';
 import {

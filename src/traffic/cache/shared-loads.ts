@@ -3,8 +3,7 @@ import { evictOldest } from '../../base/collections/evict.js';
 import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { describeValue, OverloadedError, TimeoutError } from '../../base/core/errors.js';
-import { mayLoseTimers } from '../../base/core/system.js';
-import { Deadlines, deferred, watchTimeout, holdRequest } from '../../base/waiting/index.js';
+import { Deadlines, deferred, timerBackup, watchTimeout, holdRequest } from '../../base/waiting/index.js';
 import type { EvictionQueue } from './eviction-queue.js';
 import type { LoadContext, Loader } from './options.js';
 
@@ -128,7 +127,7 @@ export class SharedLoads<Key, Value> {
         if (--load.waiters === 0) this.#abandon(load, reason);
       };
       const { clock } = this.#options;
-      const timeoutMs = mayLoseTimers() ? this.#remainingMs(load) : Infinity;
+      const timeoutMs = this.#backupTimeoutMs(load) ?? Infinity;
       let unwatch: Cancel = () => {};
       const fail = (error: unknown): void =>
         isOwnTimeout(error, signal) ? resolve(rejectWithCallerStack(error)) : reject(error);
@@ -196,17 +195,16 @@ export class SharedLoads<Key, Value> {
     return load.startedAt + this.#options.timeoutMs - this.#options.clock.now();
   }
 
-  /**
-   * Times out overdue loads on platforms that may discard timers. Otherwise such a load would block its key, and count
-   * towards `maxLoads`, forever.
-   */
-  #timeOutOverdue(): void {
-    if (!mayLoseTimers()) return;
+  /** The delay of a caller's own timer, which times out the load if the load's timer is lost. */
+  readonly #backupTimeoutMs = timerBackup((load: Load<Key, Value>) => this.#remainingMs(load));
+
+  /** A load whose timer was lost would otherwise block its key, and count towards `maxLoads`, forever. */
+  readonly #timeOutOverdue = timerBackup(() => {
     for (const load of this.#inFlight) {
       if (this.#remainingMs(load) > 0) return;
       this.#timeOut(load);
     }
-  }
+  });
 
   #timeOut(load: Load<Key, Value>): TimeoutError {
     const error = new TimeoutError(`the load of ${describeValue(load.key)}`, this.#options.timeoutMs);

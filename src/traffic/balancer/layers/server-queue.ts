@@ -7,8 +7,7 @@ import { sharedWeakMap } from '../../../base/core/copies.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { inMicrotask } from '../../../base/core/microtask.js';
-import { mayLoseTimers } from '../../../base/core/system.js';
-import { checkSignal } from '../../../base/waiting/index.js';
+import { checkSignal, timerBackup } from '../../../base/waiting/index.js';
 import type { WaitOptions } from '../../resilience/policy.js';
 import { WaitingQueue } from '../../resilience/waiting-queue.js';
 import type { Balancer } from '../balancer.js';
@@ -117,7 +116,8 @@ export class ServerQueue {
     const lease = maySkipQueue ? this.#pickIfFree(request) : undefined;
     if (lease) return lease as T;
     const waiting = this.#waiting.wait(request, options) as Promise<T>;
-    if (this.length === 1 || mayLoseTimers()) this.#poll();
+    if (this.length === 1) this.#poll();
+    else this.#restartLostPoll();
     return await waiting;
   }
 
@@ -154,10 +154,9 @@ export class ServerQueue {
     this.#cancelPoll?.();
   }
 
-  /**
-   * Starts or restarts the poll timer. Restarting is needed on runtimes that cancel a timer when the request that
-   * created it ends; see `mayLoseTimers`.
-   */
+  readonly #restartLostPoll = timerBackup(() => this.#poll());
+
+  /** Starts or restarts the poll timer. */
   #poll(): void {
     const now = this.#clock.now();
     // Leave a due timer running, or a stream of new requests could postpone the poll forever.

@@ -2,8 +2,15 @@ import { LinkedMap } from '../../../base/collections/linked-map.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkClock, mayLoseTimers } from '../../../base/core/system.js';
-import { Deadlines, deferred, onDeadline, watchTimeout, type Deferred } from '../../../base/waiting/index.js';
+import { checkClock } from '../../../base/core/system.js';
+import {
+  Deadlines,
+  deferred,
+  onDeadline,
+  timerBackup,
+  watchTimeout,
+  type Deferred,
+} from '../../../base/waiting/index.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { KeyedNumbers } from './keyed-numbers.js';
 
@@ -103,7 +110,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const signal = signalOf(options);
     const { key = '' } = options ?? {};
     if (this.#closed) throw new ClosedError('the leaky queue');
-    if (mayLoseTimers()) this.#releaseOverdue(key);
+    this.#releaseMissed(key);
     if (!this.#tryPassNow(key)) await this.#wait(key, signal);
     this.#passedCount++;
     return await task(signal);
@@ -152,7 +159,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     queue.set(waiter, waiter);
     if (!this.#queues.has(key)) this.#deadlines.add(key, this.#clock.now() + this.#msUntilNext(key));
     this.#queues.set(key, queue);
-    const cancelBackupTimer = mayLoseTimers() ? this.#startBackupTimer(key, waitMs) : undefined;
+    const cancelBackupTimer = this.#startBackupTimer(key, waitMs);
     try {
       await waiter.promise;
     } finally {
@@ -163,18 +170,18 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     }
   }
 
-  /**
-   * Starts a backup timer that releases the key's due calls. On Cloudflare Workers, a timer is lost when the request
-   * that created it ends, so each waiting caller needs its own.
-   */
-  #startBackupTimer(key: string, waitMs: number): Cancel {
+  /** Releases the calls that a lost timer has left in the key's queue. */
+  readonly #releaseMissed = timerBackup((key: string) => this.#releaseOverdue(key));
+
+  /** Starts a waiting caller's own timer, which releases the key's due calls if the shared timer is lost. */
+  readonly #startBackupTimer = timerBackup((key: string, waitMs: number): Cancel => {
     const check = (): void => {
       this.#releaseOverdue(key);
       cancel = onDeadline(this.#clock, Math.max(1, this.#msUntilNext(key)), check);
     };
     let cancel = onDeadline(this.#clock, waitMs, check);
     return () => cancel();
-  }
+  });
 
   #releaseOverdue(key: string): void {
     if (this.#queues.has(key) && this.#msUntilNext(key) === 0) this.#releaseDue(key);

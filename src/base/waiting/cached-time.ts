@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/core/clock.js';
-import { inMicrotask } from '../../base/core/microtask.js';
-import { mayLoseTimers } from '../../base/core/system.js';
-import { soon } from '../../base/waiting/index.js';
+import type { Clock } from '../core/clock.js';
+import { inMicrotask } from '../core/microtask.js';
+import { mayLoseTimers } from '../core/system.js';
+import { soon } from './timers.js';
 
 /**
  * The clock is read again in a microtask after this many uses. A loop that awaits only cache hits never yields to the

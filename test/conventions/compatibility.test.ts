@@ -1,0 +1,29 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+
+const files = readdirSync('src', { recursive: true, encoding: 'utf8' })
+  .filter((file) => /\.[jt]s$/.test(file))
+  .map((file) => ({ file: file.replaceAll('\\', '/'), text: readFileSync(`src/${file}`, 'utf8') }));
+
+/** Matches `version 0.2`, `versions up to 0.4` and `1.0.0`, but not `0.2 s` or `127.0.0.1`. */
+const OLD_VERSION =
+  /\b(?:versions?|releases?|quorate)(?: up to)? (?:0\.[1-4]|1\.0)\b|(?<![\d.])(?:0\.[1-4]|1\.0)\.0(?!\.?\d)/i;
+
+/** The comments of a file, each joined into one line. */
+function commentsOf(text: string): string[] {
+  const comments = text.match(/(?<=^|\s)(?:\/\*[^]*?\*\/|\/\/.*(?:\n *\/\/.*)*)/g) ?? [];
+  return comments.map((comment) => comment.replace(/\n *(?:\*|\/\/) */g, ' '));
+}
+
+it('each comment that names an old version of quorate has the marker `Compatibility:`', () => {
+  const mentions = files
+    .flatMap(({ file, text }) => commentsOf(text).map((comment) => ({ file, comment })))
+    .filter(({ comment }) => OLD_VERSION.test(comment));
+  expect(mentions.length).toBeGreaterThan(50);
+  expect(mentions.filter(({ comment }) => !comment.includes('Compatibility:'))).toEqual([]);
+});
+
+it('only `base/waiting` asks whether timers may be lost', () => {
+  const askers = files.filter(({ file, text }) => text.includes('mayLoseTimers') && !file.startsWith('base/waiting/'));
+  expect(askers.map(({ file }) => file)).toEqual(['base/core/system.ts']);
+});
