@@ -56,7 +56,7 @@ export interface RollingRestartOptions extends ReportOptions {
    * How long to wait after `drain` for clients to notice it, in milliseconds. Use the interval of their health checks
    * times the number of failed checks that they require, plus a tenth for jitter.
    *
-   * @defaultValue 7000, which covers the defaults of `HealthChecks`
+   * @defaultValue 5000. The defaults of `HealthChecks` need 7000
    */
   readonly noticeMs?: number;
   /**

@@ -68,7 +68,7 @@ export class RestartRunner {
     this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', fieldsOf);
     this.#warnOnce = createWarnOnce(options);
     this.#durations = {
-      noticeMs: checkNumber('noticeMs', options.noticeMs ?? 7000, { min: 0 }),
+      noticeMs: checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 }),
       idleDeadlineMs: checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 }),
       healthyDeadlineMs: checkNumber('healthyDeadlineMs', options.healthyDeadlineMs ?? 60_000, { min: 1 }),
       stepDeadlineMs: checkNumber('stepDeadlineMs', options.stepDeadlineMs ?? 60_000, { min: 1 }),

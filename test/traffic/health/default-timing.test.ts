@@ -67,8 +67,17 @@ describe('`HealthChecks` with 500 hung servers', () => {
   });
 });
 
-describe('`rollingRestart` with its defaults', () => {
-  it('stops a server only after default checks have marked it down', async () => {
+describe('`rollingRestart`', () => {
+  it('stops an idle server 5 s after `drain` by default', async () => {
+    const clock = new VirtualClock();
+    const times: number[] = [];
+    const record = () => times.push(clock.now());
+    const actions = { drain: record, inFlight: () => 0, stop: record, start() {}, isHealthy: () => true };
+    await Promise.all([rollingRestart(['a'], actions, { clock }), clock.run(200_000)]);
+    expect(times[1]! - times[0]!).toBe(5000);
+  });
+
+  it('with a `noticeMs` of 7 s, stops a server only after default checks have marked it down', async () => {
     const clock = new VirtualClock();
     const drained = new Set<string>();
     const isHealthy = (node: string) => !drained.has(node);
@@ -83,7 +92,7 @@ describe('`rollingRestart` with its defaults', () => {
       start: (node: string) => drained.delete(node),
       isHealthy,
     };
-    await Promise.all([rollingRestart(nodes, actions, { clock }), clock.run(200_000)]);
+    await Promise.all([rollingRestart(nodes, actions, { clock, noticeMs: 7000 }), clock.run(200_000)]);
     expect(wasInUse).toEqual(nodes.map(() => false));
   });
 
