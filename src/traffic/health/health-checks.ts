@@ -68,9 +68,6 @@ export type HealthCheck = (node: string, options: { readonly signal: AbortSignal
 /** One day, well below the limit of timers (24 days). */
 const MAX_DELAY_MS = 86_400_000;
 
-/** After this time, a check no longer counts towards the default of `maxConcurrent`. */
-const SLOW_CHECK_MS = 250;
-
 /** Options of {@link HealthChecks}. */
 export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
   /** Checks one server, and throws if it is unhealthy: `httpCheck()` or `tcpCheck()` from `quorate/health/node`. */
@@ -131,9 +128,10 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
    */
   readonly jitter?: number;
   /**
-   * How many checks run at a time; others wait.
+   * How many checks run at a time; others wait. A hung check counts until it times out, so with more servers than this,
+   * many hung servers delay the other checks.
    *
-   * @defaultValue 100, not counting checks that have run for 250 ms, so that hung servers do not delay the other checks
+   * @defaultValue 100
    */
   readonly maxConcurrent?: number;
   /** The maximum number of servers. @defaultValue 10000 */
@@ -236,9 +234,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   /** When the next check of each server is due, if checks start on demand. */
   #dueAt: WeakMap<ServerState, number> | undefined;
   readonly #scaleUp = new ScaleUp();
-  /** The checks that count towards `maxConcurrent`. */
-  readonly #runningChecks = new Set<AbortController>();
-  readonly #exemptsSlowChecks: boolean;
+  #runningChecks = 0;
   #closed = false;
 
   /** @throws InvalidOptionError */
@@ -249,7 +245,6 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     this.#check = combineChecks(options);
     this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
     this.#settings = resolveSettings(options);
-    this.#exemptsSlowChecks = options.maxConcurrent === undefined;
     this.#random = checkRandom(options.random);
     this.#clock = checkClock(options.clock);
   }
@@ -383,8 +378,9 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   #startDueChecks(): void {
     if (this.#closed) return;
     for (const server of this.#dueServers) {
-      if (this.#runningChecks.size >= this.#settings.maxConcurrent) return;
+      if (this.#runningChecks >= this.#settings.maxConcurrent) return;
       this.#dueServers.delete(server);
+      this.#runningChecks++;
       this.#run(server);
     }
   }
@@ -394,14 +390,13 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     const controller = new AbortController();
     const description = `the check of ${server.node}`;
     const release = holdRequest();
-    const stopCounting = this.#countAsRunning(controller);
     let open = true;
     const end = (result?: { readonly error: unknown }): void => {
       if (!open) return;
       open = false;
       stopTimer();
       release();
-      stopCounting();
+      this.#runningChecks--;
       if (result !== undefined) this.#recordResult(server, startedAt, result.error);
       this.#startDueChecks();
     };
@@ -418,21 +413,6 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       (checkResult) => end({ error: this.#failureFromResult(checkResult) }),
       (error: unknown) => end({ error: error ?? new Error('the check failed without a reason') }),
     );
-  }
-
-  /** Counts a check towards `maxConcurrent`, until it is slow or the returned function is called. */
-  #countAsRunning(check: AbortController): Cancel {
-    this.#runningChecks.add(check);
-    const exempt = (): void => {
-      this.#runningChecks.delete(check);
-      this.#startDueChecks();
-    };
-    const mayExempt = this.#exemptsSlowChecks && this.#nodes.size > this.#settings.maxConcurrent;
-    const cancel = mayExempt ? this.#clock.after(SLOW_CHECK_MS, exempt) : undefined;
-    return () => {
-      cancel?.();
-      this.#runningChecks.delete(check);
-    };
   }
 
   #recordResult(server: ServerState, startedAt: number, error: unknown): void {

@@ -58,12 +58,12 @@ describe('`HealthChecks` with 500 hung servers', () => {
     return { down: checks.status().filter(({ healthy }) => !healthy).length, mostOpen };
   }
 
-  it('marks them all down as quickly as one', async () => {
-    expect((await run({})).down).toBe(500);
+  it('marks them all down as quickly as one if `maxConcurrent` covers them', async () => {
+    expect((await run({ maxConcurrent: 500 })).down).toBe(500);
   });
 
-  it('keeps to a `maxConcurrent` that is set', async () => {
-    expect((await run({ maxConcurrent: 100 })).mostOpen).toBeLessThanOrEqual(101); // one is being aborted
+  it('runs at most 100 checks at a time by default', async () => {
+    expect((await run({})).mostOpen).toBeLessThanOrEqual(101); // one is being aborted
   });
 });
 
