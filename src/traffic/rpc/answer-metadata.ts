@@ -4,8 +4,8 @@ import { checkEntry, type AnswerMetadata } from './metadata.js';
 
 /**
  * Returns the response metadata of a call, for a handler or middleware to fill in:
- * `answerMetadata(context).trailers['cost'] = '3'`. gRPC and Connect send both parts to the caller, plain HTTP
- * only the headers, and transports neither.
+ * `answerMetadata(context).trailers['cost'] = '3'`. gRPC and Connect send it to the caller. Plain HTTP sends
+ * only the headers, and only with the option `answerHeaders` of `httpHandler`.
  */
 export function answerMetadata(context: CallContext): AnswerMetadata {
   return (isInstance(context, ServedCall) ? context.answerMetadata : undefined) ?? { headers: {}, trailers: {} };

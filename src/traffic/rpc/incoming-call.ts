@@ -127,7 +127,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       this.refuse(error);
     }
     this.#releaseUnused();
-    if (this.sentHeaders !== undefined && this.endedWith === undefined) this.#warnOfLateHeaders(this.sentHeaders);
+    if (this.sentHeaders !== undefined && this.endedWith === undefined) this.warnOfLateHeaders(this.sentHeaders);
   }
 
   /** Sends the warnings of codecs and metadata to the server's log. */
@@ -135,7 +135,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     return redirectWarnings(this.server.warnOnce, call);
   }
 
-  #warnOfLateHeaders(sent: Metadata): void {
+  protected warnOfLateHeaders(sent: Metadata): void {
     const late = Object.entries(this.answerMetadata.headers).find(([name, value]) => sent[name] !== value);
     if (late !== undefined)
       this.#withWarnings(() => warnOfDropped(late[0], 'the headers were sent before; set it earlier, or use trailers'));

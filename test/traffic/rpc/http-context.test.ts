@@ -1,6 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { answerMetadata, defineService, implement, method, rpcServer } from '../../../src/entries/rpc.js';
+import { resetWarnings } from '../../../src/base/core/report.js';
+import { answerMetadata, defineService, implement, method, rpcServer, setCookie } from '../../../src/entries/rpc.js';
+import type { CallContext } from '../../../src/entries/rpc.js';
 import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
 import { scene } from './connect/scene.js';
 
@@ -16,8 +18,28 @@ it("gives the handler the second argument as the framework's request, or else th
   expect(seen[1]).toBe(request);
 });
 
+it.each(['one', 'down'])('by default, plain HTTP sends the cookies of `%s`, but no other header', async (name) => {
+  resetWarnings();
+  const log = vi.fn();
+  const one = (_: unknown, context: CallContext) => {
+    answerMetadata(context).headers['served-by'] = 'a';
+    setCookie(context, 'a=1');
+  };
+  function* down(_: unknown, context: CallContext) {
+    yield one(_, context);
+    answerMetadata(context).headers['late'] = 'b';
+  }
+  const { handler } = scene({ one, down }, {}, { log });
+  const response = await handler(new Request(`http://api/echo/${name}`, { method: 'POST' }));
+  await response.text();
+  expect([response.status, response.headers.get('served-by')]).toEqual([200, null]);
+  expect(response.headers.getSetCookie()).toEqual(['a=1']);
+  expect(log).not.toHaveBeenCalled();
+});
+
 it('sends an output over plain HTTP even if a header is invalid', async () => {
-  const { handler } = scene({ one: (_, context) => (answerMetadata(context).headers['Bad'] = 'ok') }, {}, { log() {} });
+  const one = (_: unknown, context: CallContext) => (answerMetadata(context).headers['Bad'] = 'ok');
+  const { handler } = scene({ one }, { answerHeaders: true }, { log() {} });
   expect(await (await handler(call())).json()).toBe('ok');
 });
 

@@ -52,7 +52,8 @@ async function grpc(server: RpcServer, { maxCalls = 2048, maxBytes = 8 << 20 }: 
 }
 
 async function serveHttp(server: RpcServer, { maxCalls = 2048, maxBytes = 8 << 20 }: Limits) {
-  const web = createServer(fetchListener(httpHandler(server, { maxCalls, maxBodyBytes: maxBytes }))).listen(listen);
+  const handler = httpHandler(server, { maxCalls, maxBodyBytes: maxBytes, answerHeaders: true });
+  const web = createServer(fetchListener(handler)).listen(listen);
   await once(web, 'listening');
   onTestFinished(() => web.close().closeAllConnections());
   let last = new Headers();

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type LogOptions } from '../../../base/core/report.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { JSON_TYPE } from '../codecs.js';
@@ -26,6 +26,13 @@ export interface HttpHandlerOptions extends LogOptions {
   readonly maxCalls?: number;
   /** The value of the `WWW-Authenticate` header in responses with status 401. @defaultValue `'Bearer'` */
   readonly challenge?: string;
+  /**
+   * Whether plain HTTP responses carry the headers of `answerMetadata`, as Connect responses always do. The cookies of
+   * `setCookie` are sent either way.
+   *
+   * @defaultValue false
+   */
+  readonly answerHeaders?: boolean;
   /**
    * Called when the handler cannot read a request because of a server-side error, as when a framework has already
    * read the body, and when it drops a response that a client does not read. Errors of calls go
@@ -77,7 +84,7 @@ export function httpHandler(
   options: HttpHandlerOptions = {},
 ): (request: Request, frameworkRequest?: unknown) => Promise<Response> {
   const { challenge = 'Bearer' } = checkOptions('options', options);
-  checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes maxCalls challenge onError log');
+  checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes maxCalls challenge answerHeaders onError log');
   const prefix = checkPrefix(options.prefix);
   if (typeof challenge !== 'string' || !/^[!-~][ -~]*$/.test(challenge)) {
     throw new InvalidOptionError('challenge', challenge, 'one line of ASCII, such as Basic realm="shop"');
@@ -85,7 +92,9 @@ export function httpHandler(
   const maxBodyBytes = checkNumber('maxBodyBytes', options.maxBodyBytes ?? 8 << 20, { min: 1 });
   const report = reporter(options, 'httpHandler could not serve a request');
   const calls = new CallLimit(options);
-  const settings = { server, prefix, maxBodyBytes, challenge, report, calls, memory: new MessageMemory(server.clock) };
+  const answerHeaders = checkBoolean('answerHeaders', options.answerHeaders ?? false);
+  const memory = new MessageMemory(server.clock);
+  const settings = { server, prefix, maxBodyBytes, challenge, answerHeaders, report, calls, memory };
   const ownTypes = new Set([...server.routes.values()].flatMap(({ codecs }) => [...codecs.keys()]));
   return async (request, frameworkRequest) => {
     const protocol = protocolOf(request, ownTypes);

@@ -145,10 +145,14 @@ export class PlainCall extends FetchCall {
     return sending.finally(() => this.#stopKeepAlive!());
   }
 
+  protected override warnOfLateHeaders(sent: Metadata): void {
+    if (this.settings.answerHeaders) super.warnOfLateHeaders(sent);
+  }
+
   /** Compatibility: invalid headers do not fail a call in this protocol. */
   #handlerHeaders(): HeaderList {
     const { headers } = this.answerMetadata;
-    if (Object.keys(headers).length === 0) return [];
+    if (!this.settings.answerHeaders || Object.keys(headers).length === 0) return [];
     return redirectWarnings(this.server.warnOnce, () => headerListOf(validOrEmpty(headers)));
   }
 
