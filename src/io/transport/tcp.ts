@@ -25,8 +25,8 @@ export interface TcpTransport extends SecureTransport {
  * - While the patient attempt to dial a peer is stalled, a quick attempt starts after 2 s without progress, or after
  *   250 ms if a TCP connect to a nearby peer is unanswered. After 12 s, an unanswered patient attempt is closed, and so
  *   is an incoming connection. After 30 s, a patient attempt is closed even if it was accepted, and waits in the
- *   backlog of a busy server. `handshakeTimeoutMs` replaces the limits of 2, 12 and 30 s. WebSocket transports do the
- *   same.
+ *   backlog of a busy server. `handshakeTimeoutMs` replaces the limits of 2, 12 and 30 s with one for the whole
+ *   attempt. WebSocket transports do the same.
  * - Up to 65,536 channels can listen.
  *
  * @throws InvalidOptionError

@@ -96,12 +96,15 @@ describe('on a slow link', () => {
     expect(isConnected(a)).toBe(true);
   });
 
-  it('applies `handshakeTimeoutMs` to each step, and not to their sum', async () => {
+  it.each([
+    [500, false],
+    [900, true],
+  ])('applies a `handshakeTimeoutMs` of %i to the sum of two steps of 400 ms', async (handshakeTimeoutMs, connects) => {
     const wire = Object.assign(new VirtualWire(), { delayMs: 200 });
-    wire.node('b', { handshakeTimeoutMs: 500 });
-    const { a } = dialerOn(wire, { handshakeTimeoutMs: 500 });
+    wire.node('b');
+    const { a } = dialerOn(wire, { handshakeTimeoutMs });
     await pass(810);
-    expect(isConnected(a)).toBe(true);
+    expect(isConnected(a)).toBe(connects);
   });
 
   it("gives a host's addresses more time after the first attempt has failed", async () => {

@@ -82,7 +82,7 @@ export interface ConnectionLimits {
   readonly maxFrameBytes: number;
   readonly maxQueuedBytes: number;
   readonly handshakeTimeoutMs: number;
-  readonly answeredTimeoutMs: number;
+  readonly answeredTimeoutMs: number | null;
   readonly closeGraceMs: number;
   readonly silenceTimeoutMs: number;
 }
@@ -320,16 +320,19 @@ export class Connection {
     await this.closed;
   }
 
-  /** Restarts the handshake's deadline. Only whole steps count, so that a peer cannot extend it byte by byte. */
+  /**
+   * Restarts the handshake's deadline, unless the user has set a total limit. `admit` always gets a deadline of its own.
+   * Only whole steps count, so that a peer cannot extend it byte by byte.
+   */
   #onProgress(): void {
     if (this.ended) return;
     this.wasAnswered = this.dialedId !== null;
     this.heardAt = performance.now();
-    this.#setDeadline();
+    if (this.#limits.answeredTimeoutMs !== null || this.stream.admit) this.#setDeadline();
   }
 
   #setDeadline(): void {
-    const ms = this.wasAnswered ? this.#limits.answeredTimeoutMs : this.#limits.handshakeTimeoutMs;
+    const ms = (this.wasAnswered && this.#limits.answeredTimeoutMs) || this.#limits.handshakeTimeoutMs;
     this.#cancelDeadline?.();
     this.#cancelDeadline = onDeadline(systemClock, ms, () => this.timeOut(ms));
   }

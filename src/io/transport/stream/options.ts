@@ -53,8 +53,8 @@ export interface StreamTransportOptions extends ReportOptions {
    */
   readonly maxConnections?: number;
   /**
-   * How long each step of connecting may take, in milliseconds: the lookup and TCP, TLS, the WebSocket upgrade, and each
-   * message of the handshake. Browsers do not show their steps, so there it covers all steps up to the upgrade.
+   * How long connecting and the handshake may take together, in milliseconds. Leave it out on slow links: the default
+   * limits apply to each step, such as TCP, TLS, the WebSocket upgrade, or a message of the handshake.
    *
    * @defaultValue 2000 before a second attempt starts, which allows for one lost packet. The first attempt continues
    * beside it, and is closed after 12,000 without progress, as is an incoming connection. Once the peer's machine has
@@ -135,8 +135,11 @@ export interface CheckedStreamOptions
   readonly prover: Prover | null;
   /** How long an attempt to connect may make no progress before it counts as stalled. */
   readonly quickTimeoutMs: number;
-  /** Replaces `handshakeTimeoutMs` for an attempt that the remote machine has accepted. */
-  readonly answeredTimeoutMs: number;
+  /**
+   * Replaces `handshakeTimeoutMs` for an attempt that the remote machine has accepted. `null` if the user has set that
+   * option, which then limits the whole handshake instead of each step.
+   */
+  readonly answeredTimeoutMs: number | null;
   /** Whether `pingIntervalMs` also applies to incoming connections. */
   readonly pingIncoming?: boolean;
   /** Warns of a lasting problem, unless the user receives all problems through `onConnectionProblem`. */
@@ -184,7 +187,7 @@ export function checkStreamOptions(
     maxConnections: checkNumber('maxConnections', options.maxConnections ?? 1024, { min: 1 }),
     handshakeTimeoutMs: checkMilliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? PATIENT_TIMEOUT_MS, 1),
     quickTimeoutMs: options.handshakeTimeoutMs ?? 2000,
-    answeredTimeoutMs: options.handshakeTimeoutMs ?? 30_000,
+    answeredTimeoutMs: options.handshakeTimeoutMs ? null : 30_000,
     reconnectMinMs: checkMilliseconds('reconnectMinMs', reconnectMinMs, 1),
     reconnectMaxMs: checkMilliseconds('reconnectMaxMs', reconnectMaxMs, reconnectMinMs),
     silenceTimeoutMs: checkMilliseconds('silenceTimeoutMs', options.silenceTimeoutMs ?? 5000, 1000),

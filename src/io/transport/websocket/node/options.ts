@@ -54,6 +54,7 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
    * It is called once for each incoming connection, including those of other servers, after `origins`, `cluster`, `tls`
    * and `secret` have been checked. A refused peer gets the reason `not-admitted`, and keeps redialing. If the function
    * throws, or takes 90 % of `handshakeTimeoutMs`, the connection is refused too, and the failure goes to `onError`.
+   * With this option, `handshakeTimeoutMs` applies to each step of an incoming handshake.
    *
    * @defaultValue none: a peer that passes the other checks is admitted
    */
