@@ -59,8 +59,8 @@ export interface HybridClockOptions {
   /**
    * Your function that stores `bound`, an upper limit for all timestamps that the clock makes until it calls the
    * function again. Pass the stored bound as `after` in the next run. The bound must be durable when the function
-   * returns. Called at most once every `maxOffsetMs / 2`, while timestamps are being made. Not needed if your program
-   * stores its timestamps anyway.
+   * returns. Called at most once every `maxOffsetMs / 2`, while timestamps are being made. If that is more than a second
+   * and a peer's clock is ahead, it can be called once a second. Not needed if your program stores its timestamps anyway.
    *
    * @defaultValue none
    */
