@@ -86,7 +86,7 @@ export interface HttpSettings extends ServerResources {
   readonly prefix: string;
   readonly maxBodyBytes: number;
   readonly challenge: string;
-  readonly answerHeaders: boolean;
+  readonly answerHeaders?: boolean;
   readonly calls: CallLimit;
 }
 
