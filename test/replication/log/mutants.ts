@@ -401,7 +401,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'commit notices are never sent if the clock does not advance',
     suite: 'test/replication/log/commit-notices.system.test.ts',
     file: 'replication/log/commit-notices.ts',
-    find: '      soon(clock, this.#flushIfClockPaused);\n',
+    find: '      if (clock.now() === now) soon(clock, this.#flushIfClockPaused);\n',
     replace: '',
   },
   {
