@@ -1,6 +1,6 @@
 import { OptionDefaults } from 'typedoc';
 import { entries } from './scripts/entries.js';
-import { sections } from './scripts/manual.js';
+import { guides, sections } from './scripts/manual.js';
 
 /**
  * A name that two entries export is described in the first. So machines are in `raft/core`, which leaves `raft` with what
@@ -13,6 +13,15 @@ function rankOf(source) {
   return /(raft|paxos)\/core\.ts$/.test(source) ? 0 : 1;
 }
 
+/** The plugins that the site uses too. */
+export const sharedPlugins = [
+  './scripts/typedoc-plugin.js',
+  './scripts/typedoc-usage.js',
+  './scripts/typedoc-order.js',
+  './scripts/typedoc-options.js',
+  './scripts/typedoc-modules.js',
+];
+
 /** @type {Partial<import('typedoc').TypeDocOptions>} */
 export default {
   name: 'quorate',
@@ -24,17 +33,14 @@ export default {
   useFirstParagraphOfCommentAsSummary: true,
   navigation: { includeGroups: true, includeFolders: false },
   customCss: './scripts/typedoc-pages.css',
-  plugin: [
-    './scripts/typedoc-plugin.js',
-    './scripts/typedoc-usage.js',
-    './scripts/typedoc-order.js',
-    './scripts/typedoc-modules.js',
-  ],
+  plugin: [...sharedPlugins, './scripts/typedoc-html.js', './scripts/typedoc-search.js'],
+  projectDocuments: guides.map(({ path }) => `docs/${path}`),
+  visibilityFilters: { inherited: true, '@machine': false, '@deprecated': false },
   sort: ['required-first'], // and otherwise as in the source
   groupOrder: [
     ...sections.map(({ title }) => title),
     ...['Constructors', 'Properties', 'Accessors', 'Methods'],
-    ...['Classes', 'Functions', 'Variables', 'Errors', 'Types', '*', 'Machine', 'Deprecated'],
+    ...['Classes', 'Functions', 'Variables', 'Errors', 'Types', '*', 'Machine', 'Deprecated', 'Guides'],
   ],
   blockTags: [...OptionDefaults.blockTags, '@ts-ignore'],
   excludeTags: [...OptionDefaults.excludeTags, '@ts-ignore'],
@@ -64,7 +70,7 @@ export default {
     ...['TwoPhaseCoordinatorEntry', 'TwoPhaseParticipantEntry'],
     ...['ThreePhaseCoordinatorEntry', 'ThreePhaseParticipantEntry'],
   ],
-  highlightLanguages: ['typescript', 'javascript', 'bash', 'json', 'yaml', 'ini', 'console', 'text', 'python'],
+  highlightLanguages: ['typescript', 'javascript', 'bash', 'json', 'yaml', 'ini', 'console', 'text', 'python', 'sql'],
   validation: { notExported: true, invalidLink: true, invalidPath: true, rewrittenLink: true, notDocumented: true },
   requiredToBeDocumented: [
     'Enum',

@@ -1,10 +1,11 @@
 /** The options with which TypeDoc writes the API reference as pages of the site. */
-import options from './typedoc.config.js';
+import options, { sharedPlugins } from './typedoc.config.js';
 
 /** @type {Partial<import('typedoc').TypeDocOptions> & import('typedoc-plugin-markdown').PluginOptions} */
 export default {
   ...options,
-  plugin: ['typedoc-plugin-markdown', ...(options.plugin ?? []), './scripts/site-plugin.js'],
+  plugin: ['typedoc-plugin-markdown', ...sharedPlugins, './scripts/site-plugin.js'],
+  projectDocuments: [], // VitePress renders the guides
   theme: 'short',
   treatWarningsAsErrors: false,
   entryFileName: 'index',

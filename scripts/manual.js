@@ -46,8 +46,36 @@ export const sections = Object.entries(SECTIONS).map(([title, names]) => ({
 
 export const guides = sections.flatMap((section) => section.guides);
 
+/** @type {Map<string, string>} */
+const texts = new Map(guides.map(({ path }) => [path, readFileSync(`docs/${path}`, 'utf8')]));
+
+/** A guide's Markdown. @param {Guide} guide */
+export function textOf({ path }) {
+  return texts.get(path) ?? '';
+}
+
+/**
+ * The guides of an import path. With `name`, only those that mention it, unless none does.
+ *
+ * @param {string} module without `quorate/`
+ * @param {string} [name]
+ */
+export function guidesOf(module, name) {
+  const all = guides.filter(({ api }) => api.includes(module));
+  const mentioning = name === undefined ? [] : all.filter((guide) => new RegExp(`\\b${name}\\b`).test(textOf(guide)));
+  return mentioning.length === 0 ? all : mentioning;
+}
+
 /** @param {string} path @returns {Guide} */
 function readGuide(path) {
   const [, frontMatter = ''] = /^---\n([^]*?)\n---\n/.exec(readFileSync(`docs/${path}`, 'utf8')) ?? [];
   return { path, title: '', description: '', api: [], .../** @type {Partial<Guide>} */ (parse(frontMatter)) };
+}
+
+/** Returns a heading's anchor, using GitHub's rules so that the same links work there. @param {string} heading */
+export function slugify(heading) {
+  return heading
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}_ -]/gu, '')
+    .replaceAll(' ', '-');
 }

@@ -33,7 +33,7 @@ export function factoriesOf(owner) {
 }
 
 /** @param {Type | undefined} type @returns {Declaration[]} none for a union or a computed type, which keep only their link */
-function membersOf(type) {
+export function membersOf(type) {
   if (type?.type === 'intersection') return type.types.flatMap(membersOf);
   if (type?.type === 'reflection') return type.declaration.children ?? [];
   if (type?.type !== 'reference' || !type.reflection?.isDeclaration()) return [];

@@ -1,17 +1,10 @@
 /** What the site's search indexes, and how it ranks. The full text of the API pages would be too large to load. */
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
+import { slugify } from './manual.js';
 
 /** Matches a member's heading, or the first cell of a table row with its optional anchor. */
 const NAME = /^### (?<heading>.+)|^\| (?:<a id="(?<id>[^"]+)"><\/a> )?[*~]*`(?<cell>[\w.-]+)\??`/gm;
-
-/** Returns a heading's anchor, using GitHub's rules so that the same links work there. */
-export function slugify(heading: string): string {
-  return heading
-    .toLowerCase()
-    .replace(/[^\p{L}\p{N}_ -]/gu, '')
-    .replaceAll(' ', '-');
-}
 
 /**
  * The page's title, error codes, first paragraph and members, as the HTML that VitePress splits into search results.

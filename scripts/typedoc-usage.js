@@ -78,6 +78,14 @@ function groupOf(declaration) {
   return undefined;
 }
 
+/** @param {import('typedoc').Reflection} reflection @param {string} title */
+export function hasGroup(reflection, title) {
+  const signatures = reflection.isDeclaration() ? (reflection.signatures ?? []) : [];
+  return [reflection, ...signatures].some(
+    ({ comment }) => comment?.getTag('@group')?.content[0]?.text.trim() === title,
+  );
+}
+
 /** @param {Declaration} declaration @param {string} module @param {string} [example] */
 function usageOf(declaration, module, example = '') {
   if (new RegExp(`^import [^;]*\\b${declaration.name}\\b[^;]* from `, 'm').test(example)) return example;
