@@ -11,6 +11,7 @@ import { hasGroup } from './typedoc-usage.js';
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 /** @typedef {import('typedoc').CommentDisplayPart} Part */
 
+const HIDDEN = '\n\nTo see the state machine and its messages, select **Machine** under **Settings**.';
 /** A listener priority that runs after TypeDoc has resolved types and links. */
 const AFTER_LINKS = -1000;
 
@@ -37,7 +38,8 @@ function prepareGuides(project) {
 /** @param {import('typedoc').ProjectReflection} project */
 function complete(project) {
   for (const module of project.children ?? []) {
-    if (module.comment) insert(module.comment, guideLinks(module, module.name));
+    module.comment?.summary.push(...guideLinks(module, module.name));
+    if (module.groups?.some(({ title }) => title === 'Machine')) module.comment?.summary.push(text(HIDDEN));
     for (const declaration of module.children ?? []) {
       const target = declaration.isReference() ? declaration.getTargetReflectionDeep() : declaration;
       const comment = declaration.signatures?.[0]?.comment ?? declaration.comment;

@@ -23,7 +23,7 @@ function order(project) {
   for (const signature of project.getReflectionsByKind(ReflectionKind.SomeSignature)) {
     if (!signature.isSignature()) continue;
     const used = keys.get(calleeOf(signature.parent)) ?? [];
-    for (const option of signature.parameters?.flatMap(({ type }) => membersOf(type)) ?? []) {
+    for (const option of signature.parameters?.flatMap(({ type }) => optionsIn(type)) ?? []) {
       const count = used.filter((key) => key === option.name).length;
       if (count > 0 && option.flags.isOptional) uses.set(option, count + (uses.get(option) ?? 0));
     }
@@ -34,6 +34,16 @@ function order(project) {
     if (!owner?.isDeclaration()) continue;
     for (const { children } of [owner, ...(owner.groups ?? [])]) children?.sort((a, b) => rankOf(b) - rankOf(a));
   }
+}
+
+/**
+ * Also looks inside a wrapper, such as `Omit<Options, 'name'>`.
+ *
+ * @param {import('typedoc').SomeType | undefined} type
+ * @returns {Declaration[]}
+ */
+function optionsIn(type) {
+  return [...membersOf(type), ...(type?.type === 'reference' ? (type.typeArguments ?? []).flatMap(optionsIn) : [])];
 }
 
 /** How a program names a function, a constructor or a method, as in `keysByCallee`. @param {Declaration} declaration */

@@ -88,7 +88,8 @@ function boostOf(result) {
 function summaryOf(result) {
   if (result.isDocument()) return String(result.frontmatter['description']);
   const comment = result.signatures?.[0]?.comment ?? result.comment;
-  return Comment.combineDisplayParts(comment?.getShortSummary(true));
+  // A link to another name must not outrank that name.
+  return Comment.combineDisplayParts(comment?.getShortSummary(true).filter(({ kind }) => kind !== 'inline-tag'));
 }
 
 /** @param {Section} section @param {Result} result */
