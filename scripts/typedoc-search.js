@@ -19,7 +19,7 @@ import { hasGroup } from './typedoc-usage.js';
  */
 
 /** The weights of the fields that `fieldsOf` returns. */
-const WEIGHTS = { name: 12, qualified: 1, comment: 5, topics: 4 };
+const WEIGHTS = { name: 12, qualified: 0.2, comment: 6, topics: 10 };
 /** Matches a name that is called, quoted, imported, or followed by a static member. */
 const USED_NAME = /\w+(?=[(<`])|(?<=[{,] )\w+(?=.* from ')|\b[A-Z]\w+(?=\.\w)/g;
 
@@ -36,7 +36,7 @@ function prepare(event) {
   event.searchFields = event.searchResults.map((result) => {
     const about = sections.filter((section) => isAbout(section, result));
     // Of two similar names, the one that the guides use more comes first.
-    result.relevanceBoost = boostOf(result) * (1 + 0.7 * Math.log(1 + about.length));
+    result.relevanceBoost = boostOf(result) * (1 + Math.log(1 + about.length));
     return fieldsOf(
       result,
       about.map(({ topic }) => topic),
@@ -46,7 +46,7 @@ function prepare(event) {
 
 /**
  * The search discounts a field that is longer than the average. So the main topic is repeated in a short field, and
- * the summary keeps `topics` from being empty for most names.
+ * the summary keeps `topics` from being empty for a name that no guide uses.
  *
  * @param {Result} result
  * @param {readonly string[]} topics
@@ -79,7 +79,7 @@ function isSearchable(result) {
 function boostOf(result) {
   if (result.isDocument()) return 0.35;
   if (isMember(result)) return result.kindOf(ReflectionKind.Method) ? 0.2 : 0.05;
-  if (result.kindOf(ReflectionKind.Module)) return 0.7;
+  if (result.kindOf(ReflectionKind.Module)) return 0.9;
   const isMain = result.kindOf(ReflectionKind.Function) || isClassLike(result);
   return isMain && !hasGroup(result, 'Errors') ? 1 : 0.3;
 }
@@ -87,6 +87,7 @@ function boostOf(result) {
 /** @param {Result} result */
 function summaryOf(result) {
   if (result.isDocument()) return String(result.frontmatter['description']);
+  if (result.kindOf(ReflectionKind.Property)) return ''; // they would add half to the size of the index
   const comment = result.signatures?.[0]?.comment ?? result.comment;
   // A link to another name must not outrank that name.
   return Comment.combineDisplayParts(comment?.getShortSummary(true).filter(({ kind }) => kind !== 'inline-tag'));
