@@ -1,6 +1,6 @@
 import { defineConfig } from 'eslint/config';
 import tseslint from 'typescript-eslint';
-import { importsPointDown } from './scripts/import-rule.js';
+import { importsPointDown } from './scripts/checks/import-rule.js';
 
 /** What of the transports runs anywhere, and with it what they share. */
 const portableTransports = 'memory|stream|websocket|worker|channels|cluster-name|counters|port';

@@ -4,9 +4,10 @@ export default {
     // What package.json exports, tests and configurations is found without being listed here.
     '.': {
       entry: [
-        'scripts/{bench,check,llms,matrix,quorum-guide,site,site-search,size}.ts',
+        'scripts/*/main.ts',
+        'scripts/{checks/size,guides/llms,guides/quorum-guide,site/search}.ts',
         'scripts/matrix/programs/*',
-        'scripts/{build-when-needed,count-tests,site-plugin}.js',
+        'scripts/{build/when-needed,tests/count,site/plugin}.js',
         'typedoc.site.js',
         'examples/*/main.ts',
         'examples/seats/{serve,page/page}.ts',

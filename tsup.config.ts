@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
 import { defineConfig } from 'tsup';
-import { buildCommonJs } from './scripts/build-commonjs.js';
+import { buildCommonJs } from './scripts/build/commonjs.js';
 import { entries, optionalPackages, programs } from './scripts/entries.js';
-import { filesOfThePage } from './scripts/files-of-the-page.js';
-import { mergeChunks } from './scripts/merge-chunks.js';
+import { filesOfThePage } from './scripts/build/files-of-the-page.js';
+import { mergeChunks } from './scripts/build/merge-chunks.js';
 
 const root = resolve('src/index.ts');
 

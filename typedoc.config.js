@@ -1,6 +1,6 @@
 import { OptionDefaults } from 'typedoc';
 import { entries } from './scripts/entries.js';
-import { guides, sections } from './scripts/manual.js';
+import { guides, sections } from './scripts/guides/manual.js';
 
 /**
  * A name that two entries export is described in the first. So machines are in `raft/core`, which leaves `raft` with what
@@ -15,11 +15,11 @@ function rankOf(source) {
 
 /** The plugins that the site uses too. */
 export const sharedPlugins = [
-  './scripts/typedoc-plugin.js',
-  './scripts/typedoc-usage.js',
-  './scripts/typedoc-order.js',
-  './scripts/typedoc-options.js',
-  './scripts/typedoc-modules.js',
+  './scripts/reference/plugin.js',
+  './scripts/reference/usage.js',
+  './scripts/reference/order.js',
+  './scripts/reference/options.js',
+  './scripts/reference/modules.js',
 ];
 
 /** @type {Partial<import('typedoc').TypeDocOptions>} */
@@ -29,11 +29,11 @@ export default {
   entryPoints: entries.map(({ source }) => source).sort((a, b) => rankOf(a) - rankOf(b)),
   skipErrorChecking: true, // `npm run types` checks them
   out: 'docs/api',
-  readme: 'scripts/api-introduction.md',
+  readme: 'scripts/reference/introduction.md',
   useFirstParagraphOfCommentAsSummary: true,
   navigation: { includeGroups: true, includeFolders: false },
-  customCss: './scripts/typedoc-pages.css',
-  plugin: [...sharedPlugins, './scripts/typedoc-html.js', './scripts/typedoc-search.js'],
+  customCss: './scripts/reference/pages.css',
+  plugin: [...sharedPlugins, './scripts/reference/html.js', './scripts/reference/search.js'],
   projectDocuments: guides.map(({ path }) => `docs/${path}`),
   visibilityFilters: { inherited: true, '@machine': false, '@deprecated': false },
   sort: ['required-first'], // and otherwise as in the source

@@ -4,7 +4,7 @@ import options, { sharedPlugins } from './typedoc.config.js';
 /** @type {Partial<import('typedoc').TypeDocOptions> & import('typedoc-plugin-markdown').PluginOptions} */
 export default {
   ...options,
-  plugin: ['typedoc-plugin-markdown', ...sharedPlugins, './scripts/site-plugin.js'],
+  plugin: ['typedoc-plugin-markdown', ...sharedPlugins, './scripts/site/plugin.js'],
   projectDocuments: [], // VitePress renders the guides
   theme: 'short',
   treatWarningsAsErrors: false,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Estimate } from 'quorate/testing';
 import { drawDetectors } from '../../docs/pictures/draw-detectors.js';
-import { formatTable } from '../../scripts/table.js';
+import { formatTable } from '../../scripts/bench/table.js';
 import { analytic, methods, rows, type Method } from '../detector/chen-simulation.js';
 import { bertier, contenders } from '../detector/contenders.js';
 import { WAN_TRACES, Comparison, TARGETS, type Replay, type PooledResult } from '../detector/quality.js';

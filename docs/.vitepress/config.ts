@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { defineConfig, type DefaultTheme } from 'vitepress';
-import { slugify } from '../../scripts/manual.js';
-import { parseKeywords, ranking, searchableCodesOf, searchableOf, stem, tokenize } from '../../scripts/site-search.js';
+import { slugify } from '../../scripts/guides/manual.js';
+import { parseKeywords, ranking, searchableCodesOf, searchableOf, stem, tokenize } from '../../scripts/site/search.js';
 import { readApiIndex } from './api-index.js';
 import { linkToApi } from './api-links.js';
 import { sidebars } from './sidebars.js';

@@ -1,5 +1,5 @@
 import type { DefaultTheme } from 'vitepress';
-import { sections } from '../../scripts/manual.js';
+import { sections } from '../../scripts/guides/manual.js';
 import { importPathOf, linkOf, modulesOf, type ApiItem } from './api-index.js';
 
 const PROJECT = [

@@ -1,5 +1,5 @@
 /** Draws `families.svg` from the order that lint holds. Run: npx tsx docs/pictures/draw-families.ts */
-import { families } from '../../scripts/families.js';
+import { families } from '../../scripts/checks/families.js';
 import { Picture } from './svg.js';
 
 const PURPOSES: Readonly<Record<string, string>> = {

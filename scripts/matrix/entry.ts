@@ -1,8 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { entries } from '../entries.js';
-import type { Shard } from '../shard.js';
-import { countTests, failures, readReport } from '../test-report.js';
+import type { Shard } from '../tests/shard.js';
+import { countTests, failures, readReport } from '../tests/report.js';
 import type { ProcessRunner, ProcessResult } from './children.js';
 import { findRuntime, type InstalledRuntime, type Runtime } from './runtimes.js';
 

@@ -1,5 +1,5 @@
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
-import { parseShard, type Shard } from '../shard.js';
+import { parseShard, type Shard } from '../tests/shard.js';
 import { runtimes, type Runtime } from './runtimes.js';
 
 /** The command-line options. */

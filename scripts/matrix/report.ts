@@ -1,4 +1,4 @@
-import { formatTable } from '../table.js';
+import { formatTable } from '../bench/table.js';
 import type { Outcome } from './entry.js';
 
 /** Formats the results as a table with one row per runtime. */

@@ -7,7 +7,7 @@ import { build } from 'esbuild';
 import Sqlite from 'libsql';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { optionalPackages } from '../../scripts/entries.js';
-import { filesOfThePage } from '../../scripts/files-of-the-page.js';
+import { filesOfThePage } from '../../scripts/build/files-of-the-page.js';
 import * as ours from './two-copies-bundle.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-copies-'));

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readExamples } from '../../scripts/api-examples.js';
-import { guides } from '../../scripts/manual.js';
+import { readExamples } from '../../scripts/reference/examples.js';
+import { guides } from '../../scripts/guides/manual.js';
 import { budget } from '../support/budget.js';
 import { calledNames, type CalledName } from './called-names.js';
 import { printedLines, expectedLines } from './example-output.js';
@@ -23,7 +23,7 @@ let project: UserProject;
 let called: CalledName[];
 
 beforeAll(() => {
-  execFileSync(process.execPath, ['scripts/build-when-needed.js'], { stdio: 'pipe' });
+  execFileSync(process.execPath, ['scripts/build/when-needed.js'], { stdio: 'pipe' });
   project = new UserProject();
   called = calledNames();
 }, 600_000);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Application, TSConfigReader } from 'typedoc';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { searchableOf } from '../../scripts/site-search.js';
+import { searchableOf } from '../../scripts/site/search.js';
 import options from '../../typedoc.site.js';
 
 const SOURCE = `

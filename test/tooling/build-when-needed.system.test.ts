@@ -25,10 +25,10 @@ let project: string;
 // Creates a project whose build script writes a marker file.
 beforeEach(() => {
   project = mkdtempSync(join(tmpdir(), 'quorate-build-'));
-  for (const folder of ['src', 'dist', 'scripts']) mkdirSync(join(project, folder));
+  for (const folder of ['src', 'dist', 'scripts', 'scripts/build']) mkdirSync(join(project, folder));
   writeManifest(`node -e "require('fs').writeFileSync('ran', '')"`);
   write('src/index.ts', WRITTEN);
-  for (const file of ['build-when-needed.js', 'entries.js']) {
+  for (const file of ['build/when-needed.js', 'entries.js']) {
     cpSync(`scripts/${file}`, join(project, 'scripts', file));
     utimesSync(join(project, 'scripts', file), WRITTEN, WRITTEN);
   }
@@ -54,7 +54,7 @@ function writeManifest(build: string): void {
 /** Runs the script; returns its exit code and whether it built. */
 function run(lifecycle = 'demo'): readonly [exitCode: number | null, built: boolean] {
   const env = { ...process.env, npm_lifecycle_event: lifecycle };
-  const { status } = spawnSync(process.execPath, ['scripts/build-when-needed.js'], { cwd: project, env });
+  const { status } = spawnSync(process.execPath, ['scripts/build/when-needed.js'], { cwd: project, env });
   return [status, existsSync(join(project, 'ran'))];
 }
 
@@ -99,7 +99,7 @@ describe('build-when-needed', () => {
       npm_config_local_prefix: realpathSync(project),
       ...variables,
     };
-    spawnSync(process.execPath, ['scripts/build-when-needed.js'], { cwd: project, env });
+    spawnSync(process.execPath, ['scripts/build/when-needed.js'], { cwd: project, env });
     expect(readdirSync(project).filter((file) => file.startsWith('ran'))).toEqual([trace]);
   });
 
@@ -108,7 +108,7 @@ describe('build-when-needed', () => {
     writeManifest(`node -e "${build}"`);
     rmSync(join(project, 'dist/index.js'));
     const runs = [1, 2].map(() =>
-      promisify(execFile)(process.execPath, ['scripts/build-when-needed.js'], { cwd: project }),
+      promisify(execFile)(process.execPath, ['scripts/build/when-needed.js'], { cwd: project }),
     );
     await Promise.all(runs);
     expect(readFileSync(join(project, 'ran'), 'utf8')).toBe('x');

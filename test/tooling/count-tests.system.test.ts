@@ -28,7 +28,7 @@ function count(passed: number, failed: number, files: readonly (readonly [string
 }
 
 function outcome(...args: readonly string[]): unknown {
-  const { stdout, status } = spawnSync(process.execPath, ['scripts/count-tests.js', ...args], { encoding: 'utf8' });
+  const { stdout, status } = spawnSync(process.execPath, ['scripts/tests/count.js', ...args], { encoding: 'utf8' });
   return [/.*\n$/.exec(stdout)?.[0], status];
 }
 
@@ -52,7 +52,7 @@ describe('count-tests', () => {
       assertionResults: [],
     }));
     writeFileSync(join(folder, 'report.json'), JSON.stringify({ numPassedTests: 3, numFailedTests: 0, testResults }));
-    const { stdout } = spawnSync(process.execPath, ['scripts/count-tests.js', join(folder, 'report.json')]);
+    const { stdout } = spawnSync(process.execPath, ['scripts/tests/count.js', join(folder, 'report.json')]);
     expect(String(stdout)).toContain('9.0 s  file-1\n    1.2 s  file-0\n    0.5 s  file-2\n');
   });
 
@@ -60,7 +60,7 @@ describe('count-tests', () => {
     const assertionResults = [{ status: 'failed', fullName: 'a lock is fair', failureMessages: ['it is not\n  at x'] }];
     const report = { numPassedTests: 0, numFailedTests: 1, testResults: [{ status: 'failed', assertionResults }] };
     writeFileSync(join(folder, 'report.json'), JSON.stringify(report));
-    const { stderr } = spawnSync(process.execPath, ['scripts/count-tests.js', join(folder, 'report.json')]);
+    const { stderr } = spawnSync(process.execPath, ['scripts/tests/count.js', join(folder, 'report.json')]);
     expect(String(stderr)).toBe('Failed test: a lock is fair: it is not\n');
   });
 

@@ -32,7 +32,7 @@ export class GuideProgram {
 
   /** @param firstPort - the first of three consecutive ports in the program, which are replaced by free ports */
   static async open(source: string, firstPort: number, env: NodeJS.ProcessEnv = {}): Promise<GuideProgram> {
-    execFileSync(process.execPath, ['scripts/build-when-needed.js'], { stdio: 'pipe' });
+    execFileSync(process.execPath, ['scripts/build/when-needed.js'], { stdio: 'pipe' });
     const program = new GuideProgram(env);
     mkdirSync(join(program.#folder, 'node_modules'));
     symlinkSync(resolve('.'), join(program.#folder, 'node_modules/quorate'), 'dir');

@@ -9,7 +9,7 @@ const guides = 'docs/guide';
 let project: UserProject;
 
 beforeAll(() => {
-  execFileSync(process.execPath, ['scripts/build-when-needed.js'], { stdio: 'pipe' });
+  execFileSync(process.execPath, ['scripts/build/when-needed.js'], { stdio: 'pipe' });
   project = new UserProject();
   project.importable = modules();
 }, 600_000);

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { entries } from '../../scripts/entries.js';
 
 it("no constructor's docstring hides the description of its class in an editor", { timeout: 600_000 }, () => {
-  execFileSync(process.execPath, ['scripts/build-when-needed.js'], { stdio: 'pipe' });
+  execFileSync(process.execPath, ['scripts/build/when-needed.js'], { stdio: 'pipe' });
   const files = entries.map(({ key }) => `dist/${key}.d.ts`);
   const program = ts.createProgram(files, { module: ts.ModuleKind.NodeNext, types: [] });
   const checker = program.getTypeChecker();

@@ -7,7 +7,7 @@ import { run } from './installed-package.js';
 import { portable } from './portable-entries.js';
 import { typeErrors } from './type-errors.js';
 
-beforeAll(() => void run('.', process.execPath, ['scripts/build-when-needed.js']), 600_000);
+beforeAll(() => void run('.', process.execPath, ['scripts/build/when-needed.js']), 600_000);
 
 /** Returns the minified size of a bundle that imports one name from a built file. */
 async function bytesOf(name: string, output: string): Promise<number> {

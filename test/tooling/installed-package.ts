@@ -13,7 +13,7 @@ export function run(cwd: string, command: string, args: readonly string[]): stri
 
 /** Builds this checkout if needed, packs it into `folder`, and returns the tarball's path. */
 export function packCheckout(folder: string): string {
-  run(root, process.execPath, ['scripts/build-when-needed.js']);
+  run(root, process.execPath, ['scripts/build/when-needed.js']);
   run(root, 'npm', ['pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', folder]);
   return join(
     folder,

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { build } from 'esbuild';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { optionalPackages } from '../../scripts/entries.js';
-import { filesOfThePage } from '../../scripts/files-of-the-page.js';
+import { filesOfThePage } from '../../scripts/build/files-of-the-page.js';
 import type * as utf8 from '../../src/base/core/utf8.js';
 import * as calls from './first-calls.js';
 import { portable } from './portable-entries.js';

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { entries } from '../../scripts/entries.js';
-import { llmsIndex } from '../../scripts/llms-index.js';
-import { guides } from '../../scripts/manual.js';
+import { llmsIndex } from '../../scripts/guides/llms-index.js';
+import { guides } from '../../scripts/guides/manual.js';
 
 it('the table of contents lists each guide once', () => {
   const files = readdirSync('docs/guide', { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.md'));

@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { build } from 'tsup';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { entries } from '../../scripts/entries.js';
-import { filesOfThePage } from '../../scripts/files-of-the-page.js';
+import { filesOfThePage } from '../../scripts/build/files-of-the-page.js';
 import type * as balancers from '../../src/entries/balancer.js';
 import type * as core from '../../src/entries/core.js';
 import type * as layers from '../../src/entries/balancer/layers.js';

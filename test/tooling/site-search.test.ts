@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { parseKeywords, stem, tokenize } from '../../scripts/site-search.js';
+import { parseKeywords, stem, tokenize } from '../../scripts/site/search.js';
 
 it.each([
   ['Debouncing', 'debounce'],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { entries } from '../../scripts/entries.js';
-import { describeStability, knownLimits, stablePaths } from '../../scripts/stability.js';
+import { describeStability, knownLimits, stablePaths } from '../../scripts/guides/stability.js';
 
 const importPaths = entries.map(({ name }) => name);
 

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { entries } from '../../scripts/entries.js';
-import { labels } from '../../scripts/stability.js';
+import { labels } from '../../scripts/guides/stability.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 

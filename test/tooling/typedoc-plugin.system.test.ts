@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { defaultValue } from '../../scripts/typedoc-plugin.js';
-import { afterFirstParagraph } from '../../scripts/typedoc-usage.js';
+import { defaultValue } from '../../scripts/reference/plugin.js';
+import { afterFirstParagraph } from '../../scripts/reference/usage.js';
 
 /** Returns how the API reference renders a default value that TypeDoc has wrapped in a code block. */
 function shown(text: string): string {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { errorsPage, PAGE } from '../../../scripts/errors-page.js';
+import { errorsPage, PAGE } from '../../../scripts/guides/errors-page.js';
 import { ERRORS } from '../../../src/base/core/error-table.js';
 
 it('the errors page of the guide is up to date and lists every code', async () => {

@@ -1,5 +1,5 @@
 import { relative } from 'node:path';
-import { failedOutside, type Report } from '../../../scripts/test-report.js';
+import { failedOutside, type Report } from '../../../scripts/tests/report.js';
 import type { AcceptedFailure, TestName } from './accepted.js';
 
 const formatTest = ({ file, name }: TestName): string => `${file} > ${name}`;

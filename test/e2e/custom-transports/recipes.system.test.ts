@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { installPackages } from '../../../scripts/bench-packages.js';
+import { installPackages } from '../../../scripts/bench/packages.js';
 import { startRedis } from '../../support/servers/redis.js';
 import { freePorts } from '../process/free-ports.js';
 import { blocksOf } from '../../tooling/guide-program.js';

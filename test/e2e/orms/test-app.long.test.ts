@@ -2,7 +2,7 @@ import { PGlite } from '@electric-sql/pglite';
 import Sqlite from 'libsql';
 import { openTestApp } from 'quorate/app/testing';
 import { afterAll, expect, it } from 'vitest';
-import { installPackages } from '../../../scripts/bench-packages.js';
+import { installPackages } from '../../../scripts/bench/packages.js';
 
 installPackages(new URL('./', import.meta.url));
 const { programs } = await import('./test-app-programs.js');

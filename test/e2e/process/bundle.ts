@@ -5,7 +5,7 @@ import { basename, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'tsup';
 import { afterAll, beforeAll } from 'vitest';
-import { filesOfThePage } from '../../../scripts/files-of-the-page.js';
+import { filesOfThePage } from '../../../scripts/build/files-of-the-page.js';
 
 /** The root of the source tree that contains these tests, which may be a copy with a planted bug. */
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { installPackages } from '../../../scripts/bench-packages.js';
+import { installPackages } from '../../../scripts/bench/packages.js';
 import { resultsOf, type MutantResult, type StrykerReport } from './report.js';
 import type { Target } from './targets.js';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { build } from 'tsup';
-import { filesOfThePage } from '../../../scripts/files-of-the-page.js';
+import { filesOfThePage } from '../../../scripts/build/files-of-the-page.js';
 
 /**
  * Bundles a worker into one plain JavaScript file and returns its path. CPU-bound workers run 25% faster this way than

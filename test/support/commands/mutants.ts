@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
-import { parseShard, type Shard } from '../../../scripts/shard.js';
+import { parseShard, type Shard } from '../../../scripts/tests/shard.js';
 import { allMutants, mutantsIn } from '../all-mutants.js';
 import { copyProject, plantIn, type Mutant } from '../mutants.js';
 import { SuiteRunner } from './suite-runner.js';

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
-import { readReport, type Report } from '../../../scripts/test-report.js';
+import { readReport, type Report } from '../../../scripts/tests/report.js';
 import { ACCEPTED, PUBLISHED, RELEASE } from '../../compat/previous/accepted.js';
 import { checkOut, restoreOldNames, swapVersions, wasEdited } from '../../compat/previous/checkout.js';
 import { findUnquoted } from '../../compat/previous/quotes.js';

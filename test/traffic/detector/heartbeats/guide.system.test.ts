@@ -9,7 +9,7 @@ const section = readFileSync('docs/guide/detector.md', 'utf8').split('\n## Heart
 const program = /^```ts\n([^]*?)^```$/m.exec(section)![1]!;
 
 it("the guide's heartbeat example detects its killed worker and exits", { timeout: 600_000 }, async () => {
-  execFileSync(process.execPath, ['scripts/build-when-needed.js'], { stdio: 'pipe' });
+  execFileSync(process.execPath, ['scripts/build/when-needed.js'], { stdio: 'pipe' });
   const project = new UserProject();
   onTestFinished(() => project.close());
   const { stdout, stderr } = await withServers(program, (code) => project.run(code));

@@ -1,11 +1,11 @@
 /** Generates the error codes guide from the error table and its source comments. */
 import { readFileSync } from 'node:fs';
-import { ERRORS, type ErrorCode } from '../src/base/core/error-table.js';
-import { httpStatusOf, QuorateError } from '../src/entries/core.js';
+import { ERRORS, type ErrorCode } from '../../src/base/core/error-table.js';
+import { httpStatusOf, QuorateError } from '../../src/entries/core.js';
 import { formatAs } from './format.js';
 
 /** The path of the generated page. */
-export const PAGE = new URL('../docs/guide/errors.md', import.meta.url);
+export const PAGE = new URL('../../docs/guide/errors.md', import.meta.url);
 
 const KIND = /\/\*\* (.+) \*\/\n.*defineKind\('(.+)', '.+', '(.+)', '(.+)', \d+\)/g;
 const HEADING = /^ {2}\/\/ ## (.+)$/m;
@@ -17,7 +17,7 @@ description: What each error code means, whether a retry is safe, and what to do
 api: [core]
 ---
 
-<!-- Written by npm run docs:errors. Edit src/base/core/error-table.ts or scripts/errors-page.ts instead. -->
+<!-- Written by npm run docs:errors. Edit src/base/core/error-table.ts or scripts/guides/errors-page.ts instead. -->
 
 # Error codes
 
@@ -105,7 +105,7 @@ function rowOf([, code, meaning]: RegExpExecArray): unknown[] {
 
 /** Renders the page from the current sources. */
 export async function errorsPage(): Promise<string> {
-  const source = readFileSync(new URL('../src/base/core/error-table.ts', import.meta.url), 'utf8');
+  const source = readFileSync(new URL('../../src/base/core/error-table.ts', import.meta.url), 'utf8');
   const kinds = [...source.matchAll(KIND)].map(([, meaning, kind, ...more]) => [kind, meaning, ...more]);
   const parts = [INTRODUCTION + table(['Kind', 'Meaning', 'Duration', 'Fault'], kinds), OUTCOMES];
   const sections = source.split(HEADING);

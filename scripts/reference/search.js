@@ -5,14 +5,14 @@
 import { readFileSync } from 'node:fs';
 import { Comment, IndexEvent, ReflectionKind } from 'typedoc';
 import { parse } from 'yaml';
-import { guides, slugify, textOf } from './manual.js';
-import { isClassLike } from './typedoc-order.js';
-import { hasGroup } from './typedoc-usage.js';
+import { guides, slugify, textOf } from '../guides/manual.js';
+import { isClassLike } from './order.js';
+import { hasGroup } from './usage.js';
 
 /** @typedef {import('typedoc').DeclarationReflection | import('typedoc').DocumentReflection} Result */
 /**
  * @typedef {object} Section
- * @property {import('./manual.js').Guide} guide
+ * @property {import('../guides/manual.js').Guide} guide
  * @property {boolean} isFirst whether it is the guide's introduction
  * @property {string} topic its heading and keywords
  * @property {Set<string>} names the names that it uses, in lower case, so that `store.mutex()` is a use of `Mutex`

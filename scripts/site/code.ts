@@ -1,4 +1,4 @@
-import { formatAs } from './format.js';
+import { formatAs } from '../guides/format.js';
 
 const BLOCK = /(?<=^```[tj]s\b.*\n)[^]*?(?=^```$)/gm;
 const TRAILING_COMMENT = /^( *)(\S.*?) (\/\/ .*)$/;

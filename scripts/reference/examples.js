@@ -3,7 +3,7 @@
  * The heading of a section lists the classes and functions whose pages show it.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import { entries } from './entries.js';
+import { entries } from '../entries.js';
 
 /**
  * @typedef {object} Example
@@ -16,7 +16,7 @@ import { entries } from './entries.js';
 /** @returns {Example[]} */
 export function readExamples() {
   return entries.flatMap(({ name: module }) => {
-    const page = new URL(`../docs/examples/${module.split('/').slice(1).join('-')}.md`, import.meta.url);
+    const page = new URL(`../../docs/examples/${module.split('/').slice(1).join('-')}.md`, import.meta.url);
     const sections = existsSync(page) ? readFileSync(page, 'utf8').split(/^## /m).slice(1) : [];
     return sections.map((section) => {
       const [heading = '', ...lines] = section.split('\n');

@@ -3,8 +3,8 @@
  * module's page gets its stability label.
  */
 import { Comment, CommentTag, Converter } from 'typedoc';
-import { sections } from './manual.js';
-import { describeStability } from './stability.js';
+import { sections } from '../guides/manual.js';
+import { describeStability } from '../guides/stability.js';
 
 /** A listener priority that runs after TypeDoc has read the `readme` option. */
 const AFTER_README = -1;

@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs';
 import { SingleBar } from 'cli-progress';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
-import { chooseBuilds, DEFAULT_BUILDS, isBuildName } from '../bench/compare/builds.js';
-import { DEFAULTS, runSuite, SAME_BUILD, type Report, type Result, type Suite } from '../bench/harness.js';
-import { median } from '../bench/statistics.js';
-import { installBenchPackages } from './bench-packages.js';
+import { chooseBuilds, DEFAULT_BUILDS, isBuildName } from '../../bench/compare/builds.js';
+import { DEFAULTS, runSuite, SAME_BUILD, type Report, type Result, type Suite } from '../../bench/harness.js';
+import { median } from '../../bench/statistics.js';
+import { installBenchPackages } from './packages.js';
 import { formatTable } from './table.js';
 
 interface Flags {
@@ -23,7 +23,7 @@ interface SuiteModule {
   readonly defaults?: typeof DEFAULTS;
 }
 
-const suites = readdirSync(new URL('../bench/suites/', import.meta.url))
+const suites = readdirSync(new URL('../../bench/suites/', import.meta.url))
   .filter((file) => file.endsWith('.ts'))
   .map((file) => file.slice(0, -'.ts'.length))
   .sort();
@@ -32,7 +32,7 @@ async function main(): Promise<void> {
   const { suite, flags } = parseArguments();
   installBenchPackages();
   chooseBuilds(flags.against === false ? [] : (flags.against ?? DEFAULT_BUILDS));
-  const file = new URL(`../bench/suites/${suite}.ts`, import.meta.url);
+  const file = new URL(`../../bench/suites/${suite}.ts`, import.meta.url);
   process.env['NODE_ENV'] = 'production'; // otherwise replicated commands run twice, as a check
   const { default: makeCases, report = table, defaults = DEFAULTS } = (await import(file.href)) as SuiteModule;
   const { seconds = defaults.seconds, rounds = defaults.rounds, warmUp = Math.min(rounds - 1, 6), only = [''] } = flags;

@@ -1,8 +1,8 @@
 /** Orders options by use: the required ones, then those that the guides and examples set most often, then the rest. */
 import { Converter, ReflectionKind, TypeScript as ts } from 'typedoc';
-import { readExamples } from './api-examples.js';
-import { guides, textOf } from './manual.js';
-import { membersOf } from './site-members.js';
+import { readExamples } from './examples.js';
+import { guides, textOf } from '../guides/manual.js';
+import { membersOf } from './members.js';
 
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 

@@ -5,7 +5,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { COMMONJS_FOLDER, entries } from './entries.js';
+import { COMMONJS_FOLDER, entries } from '../entries.js';
 
 const PLATFORM = `${COMMONJS_FOLDER}/platform.d.ts`;
 

@@ -9,8 +9,8 @@ import {
   weighted,
   type QuorumSystem,
   type ReadWriteSystem,
-} from '../src/entries/quorum.js';
-import { failureProbability, load, minimalQuorums, resilience } from '../src/entries/quorum/analysis.js';
+} from '../../src/entries/quorum.js';
+import { failureProbability, load, minimalQuorums, resilience } from '../../src/entries/quorum/analysis.js';
 import { formatAs } from './format.js';
 
 const BEGIN = '<!-- computed by npm run docs:quorum -->';

@@ -5,7 +5,7 @@
  */
 import { relative } from 'node:path';
 import { parseArgs } from 'node:util';
-import { countTests, failures, readReport, slowestFiles } from './test-report.js';
+import { countTests, failures, readReport, slowestFiles } from './report.js';
 
 const SLOWEST = 15;
 

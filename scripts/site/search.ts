@@ -1,7 +1,7 @@
 /** What the site's search indexes, and how it ranks. The full text of the API pages would be too large to load. */
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
-import { slugify } from './manual.js';
+import { slugify } from '../guides/manual.js';
 
 /** Matches a member's heading, or the first cell of a table row with its optional anchor. */
 const NAME = /^### (?<heading>.+)|^\| (?:<a id="(?<id>[^"]+)"><\/a> )?[*~]*`(?<cell>[\w.-]+)\??`/gm;

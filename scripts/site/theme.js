@@ -4,8 +4,8 @@
  */
 import { Comment, ReflectionKind } from 'typedoc';
 import { MarkdownTheme, MarkdownThemeContext } from 'typedoc-plugin-markdown';
-import { eventsOf, factoriesOf, optionsOf } from './site-members.js';
-import { CREATE, isClassLike, isExample, MAIN } from './typedoc-order.js';
+import { eventsOf, factoriesOf, optionsOf } from '../reference/members.js';
+import { CREATE, isClassLike, isExample, MAIN } from '../reference/order.js';
 
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 /** @typedef {import('typedoc').SignatureReflection} Signature */

@@ -2,5 +2,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { withTable } from './quorum-table.js';
 
-const guide = new URL('../docs/guide/quorum.md', import.meta.url);
+const guide = new URL('../../docs/guide/quorum.md', import.meta.url);
 writeFileSync(guide, await withTable(readFileSync(guide, 'utf8')));

@@ -1,7 +1,7 @@
 import { dirname, relative, resolve, sep } from 'node:path';
 import { families } from './families.js';
 
-const src = resolve(import.meta.dirname, '../src');
+const src = resolve(import.meta.dirname, '../../src');
 const layers = Object.entries(families).flatMap(([family, lists]) =>
   lists.map((folders) => folders.map((folder) => `${family}/${folder}`)),
 );
@@ -23,7 +23,7 @@ function mayImport(from, to) {
  * @type {import('eslint').Rule.RuleModule}
  */
 export const importsPointDown = {
-  meta: { messages: { up: '{{from}} may not import {{to}}: see the order in scripts/families.js.' } },
+  meta: { messages: { up: '{{from}} may not import {{to}}: see the order in scripts/checks/families.js.' } },
   create(context) {
     /** @param {import('eslint').Rule.Node} node */
     const check = (node) => {

@@ -3,10 +3,10 @@
  * machines are tagged for `visibilityFilters`. The site's theme lays out its own pages.
  */
 import { Comment, Converter, ReflectionKind } from 'typedoc';
-import { guidesOf } from './manual.js';
-import { eventsOf } from './site-members.js';
-import { isExample } from './typedoc-order.js';
-import { hasGroup } from './typedoc-usage.js';
+import { guidesOf } from '../guides/manual.js';
+import { eventsOf } from './members.js';
+import { isExample } from './order.js';
+import { hasGroup } from './usage.js';
 
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 /** @typedef {import('typedoc').CommentDisplayPart} Part */

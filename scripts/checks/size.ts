@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { formatTable } from './table.js';
+import { formatTable } from '../bench/table.js';
 
 /** One entry in the output of `size-limit --json`. */
 interface SizeResult {

@@ -11,16 +11,16 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { entries } from './entries.js';
+import { entries } from '../entries.js';
 
-const root = fileURLToPath(new URL('..', import.meta.url));
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const settings = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json', 'tsup.config.ts'];
 const scripts = [
   'scripts/entries.js',
-  'scripts/merge-chunks.js',
-  'scripts/describe-constructors.js',
-  'scripts/declare-entries.js',
-  'scripts/build-commonjs.js',
+  'scripts/build/merge-chunks.js',
+  'scripts/build/describe-constructors.js',
+  'scripts/build/declare-entries.js',
+  'scripts/build/commonjs.js',
 ];
 /** A lock file with the pid of the building process. Other processes wait, then find the package built. */
 const lock = join(tmpdir(), `quorate-build-${root.replaceAll(/\W+/g, '-')}`);

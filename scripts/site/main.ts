@@ -3,9 +3,9 @@ import { execSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { Command } from 'commander';
-import { withNarrowCode } from './site-code.js';
-import { buildPlayground } from './site-playground.js';
-import { withCodeAnchors } from './site-search.js';
+import { withNarrowCode } from './code.js';
+import { buildPlayground } from './playground.js';
+import { withCodeAnchors } from './search.js';
 
 const SITE = 'docs/site';
 /** Where all pages are gathered for VitePress. */

@@ -5,7 +5,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { posix, sep } from 'node:path';
 import { build, transform } from 'esbuild';
-import { COMMONJS_FOLDER, entries, programs } from './entries.js';
+import { COMMONJS_FOLDER, entries, programs } from '../entries.js';
 
 const P_RETRY = `${COMMONJS_FOLDER}/p-retry.js`;
 

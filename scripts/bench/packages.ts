@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const bench = new URL('../bench/', import.meta.url);
+const bench = new URL('../../bench/', import.meta.url);
 const STAMP = '.installed-lock.json';
 
 /**
@@ -26,7 +26,7 @@ export function installPackages(folder: URL): void {
     existsSync(join(modules, STAMP)) && readFileSync(join(modules, STAMP), 'utf8') === lock;
   if (isInstalled()) return;
   process.stderr.write(`Installing the packages of ${target} ...\n`);
-  const cwd = mkdtempSync(fileURLToPath(new URL('../node_modules/.installing-', import.meta.url)));
+  const cwd = mkdtempSync(fileURLToPath(new URL('../../node_modules/.installing-', import.meta.url)));
   try {
     for (const name of ['package.json', 'package-lock.json', '.npmrc'])
       if (existsSync(join(target, name))) copyFileSync(join(target, name), join(cwd, name));

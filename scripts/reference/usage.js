@@ -4,8 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { CommentTag, Converter, ReflectionKind } from 'typedoc';
-import { readExamples } from './api-examples.js';
-import { entries } from './entries.js';
+import { readExamples } from './examples.js';
+import { entries } from '../entries.js';
 
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 /** @typedef {import('typedoc').CommentDisplayPart} Part */

@@ -6,17 +6,17 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { ProcessRunner } from './matrix/children.js';
-import { runEntry, type Outcome } from './matrix/entry.js';
-import { parseOptions, type Options } from './matrix/options.js';
-import { copyCheckout, makeProject } from './matrix/package.js';
-import { MatrixProgress } from './matrix/progress.js';
-import { formatProblems, hasPassed, table } from './matrix/report.js';
+import { ProcessRunner } from './children.js';
+import { runEntry, type Outcome } from './entry.js';
+import { parseOptions, type Options } from './options.js';
+import { copyCheckout, makeProject } from './package.js';
+import { MatrixProgress } from './progress.js';
+import { formatProblems, hasPassed, table } from './report.js';
 
 /** Signals that stop the run, with their conventional exit codes. */
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
-const root = fileURLToPath(new URL('..', import.meta.url));
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const interruption = new AbortController();
 let interruptedWith: number | null = null;
 

@@ -1,6 +1,6 @@
 /** Finds the related declarations shown on a class's page: its options, events and factory functions. */
 import { ReflectionKind } from 'typedoc';
-import { resultOf } from './typedoc-order.js';
+import { resultOf } from './order.js';
 
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 /** @typedef {import('typedoc').SomeType} Type */

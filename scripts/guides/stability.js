@@ -1,8 +1,8 @@
 /** Reads the label and the known limits of each import path from the manual, for the API reference. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { entries } from './entries.js';
+import { entries } from '../entries.js';
 
-const GUIDES = new URL('../docs/guide/', import.meta.url);
+const GUIDES = new URL('../../docs/guide/', import.meta.url);
 
 /**
  * @param {string} file a guide

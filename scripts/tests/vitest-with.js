@@ -4,4 +4,4 @@ while (/^[A-Z_]+=/.test(process.argv[2] ?? '')) {
   process.env[name] = value;
 }
 
-await import(new URL('../node_modules/vitest/vitest.mjs', import.meta.url).href);
+await import(new URL('../../node_modules/vitest/vitest.mjs', import.meta.url).href);

@@ -1,7 +1,7 @@
 /** Ties the API reference to the guides of the site: each page links to its guides. */
 import { ReflectionKind } from 'typedoc';
-import { guidesOf } from './manual.js';
-import { ShortTheme } from './site-theme.js';
+import { guidesOf } from '../guides/manual.js';
+import { ShortTheme } from './theme.js';
 
 /** @param {import('typedoc-plugin-markdown').MarkdownApplication} app */
 export function load(app) {
