@@ -11,6 +11,8 @@ import { findDifference, show } from '../compare.js';
 export interface ConformanceCase {
   /** What is expected, as a sentence about the implementation. Unique within a kit, and stable. */
   readonly name: string;
+  /** The rule in plain words, for a case whose name does not explain it. Its wording can change in any release. */
+  readonly description?: string;
   /**
    * Runs the case on a new instance, and cleans up.
    *
@@ -42,6 +44,11 @@ export async function runWithTimeout(timeoutMs: number, run: () => Promise<void>
   const ended = run().then(() => true);
   if (await waitAtMost({ clock: systemClock, timeoutMs }, ended)) return;
   throw new ConformanceError(`expected the case to end within ${timeoutMs} ms; a call never settled`);
+}
+
+/** Adds a description to a case, since its name must not change. */
+export function described(description: string, testCase: ConformanceCase): ConformanceCase {
+  return { ...testCase, description };
 }
 
 class SkipError extends Error {}

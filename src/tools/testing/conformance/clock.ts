@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber } from '../../../base/core/options.js';
-import { runWithTimeout, assert, assertEqual, type ConformanceCase } from './case.js';
+import { runWithTimeout, assert, assertEqual, described, type ConformanceCase } from './case.js';
 
 /** How {@link clockCases} makes clocks. */
 export interface ClockSetup {
@@ -68,40 +68,49 @@ export function clockCases(setup: ClockSetup, supports: ClockSupports): readonly
 
 function timeCases(test: ClockTest): ConformanceCase[] {
   return [
-    test('never goes back', async (clock, advance) => {
-      let last = clock.now();
-      assert(Number.isFinite(last), 'now() to be a finite number', last);
-      for (let i = 0; i < 1000; i++) {
-        if (i % 200 === 0) await advance(1);
-        const now = clock.now();
-        assert(now >= last, `now() never to fall below ${last}`, now);
-        last = now;
-      }
-    }),
-    // `now()` increases as time passes.
-    test('moves on while time passes', async (clock, advance) => {
-      const start = clock.now();
-      await advance(10);
-      assert(clock.now() > start, `now() to advance from ${start} in 10 ms`, clock.now());
-    }),
-    // `wall()` returns milliseconds since the Unix epoch.
-    test('tells the time of the day as milliseconds', async (clock) => {
-      const wall = clock.wall();
-      assert(Number.isFinite(wall) && wall >= 0, 'wall() to be milliseconds since the Unix epoch', wall);
-    }),
+    described(
+      '`now()` is monotonic.',
+      test('never goes back', async (clock, advance) => {
+        let last = clock.now();
+        assert(Number.isFinite(last), 'now() to be a finite number', last);
+        for (let i = 0; i < 1000; i++) {
+          if (i % 200 === 0) await advance(1);
+          const now = clock.now();
+          assert(now >= last, `now() never to fall below ${last}`, now);
+          last = now;
+        }
+      }),
+    ),
+    described(
+      '`now()` increases as time passes.',
+      test('moves on while time passes', async (clock, advance) => {
+        const start = clock.now();
+        await advance(10);
+        assert(clock.now() > start, `now() to advance from ${start} in 10 ms`, clock.now());
+      }),
+    ),
+    described(
+      '`wall()` returns milliseconds since the Unix epoch.',
+      test('tells the time of the day as milliseconds', async (clock) => {
+        const wall = clock.wall();
+        assert(Number.isFinite(wall) && wall >= 0, 'wall() to be milliseconds since the Unix epoch', wall);
+      }),
+    ),
   ];
 }
 
 function soonCases(test: ClockTest): ConformanceCase[] {
   return [
-    // `soon()` runs each callback once, in order, and never synchronously.
-    test('calls soon once, in order, and not within the call', async (clock, advance) => {
-      const called: number[] = [];
-      for (const i of [0, 1, 2]) clock.soon!(() => called.push(i));
-      assertEqual('the callbacks that ran inside soon()', called, []);
-      await advance(20);
-      assertEqual('the order of the soon() callbacks', called, [0, 1, 2]);
-    }),
+    described(
+      '`soon()` runs each callback once, in order, and never synchronously.',
+      test('calls soon once, in order, and not within the call', async (clock, advance) => {
+        const called: number[] = [];
+        for (const i of [0, 1, 2]) clock.soon!(() => called.push(i));
+        assertEqual('the callbacks that ran inside soon()', called, []);
+        await advance(20);
+        assertEqual('the order of the soon() callbacks', called, [0, 1, 2]);
+      }),
+    ),
   ];
 }
 
@@ -128,14 +137,16 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
       assertEqual('how often the timer fired', times.length, 1);
       assert(times[0]! >= 15 - earlyMs, `a timer of 15 ms to fire at most ${earlyMs} ms early`, times[0]);
     }),
-    // A delay of 2^31 ms or more, even `Infinity`, does not overflow and fire at once.
-    test('takes delays beyond what platforms know, Infinity among them, for long', async (clock, advance) => {
-      let firedCount = 0;
-      const cancels = [2 ** 31, 2 ** 32 + 5, Infinity].map((ms) => clock.after(ms, () => firedCount++));
-      await advance(20);
-      for (const cancel of cancels) cancel();
-      assertEqual('how many timers fired at once', firedCount, 0);
-    }),
+    described(
+      'A delay of 2^31 ms or more, even `Infinity`, does not overflow and fire at once.',
+      test('takes delays beyond what platforms know, Infinity among them, for long', async (clock, advance) => {
+        let firedCount = 0;
+        const cancels = [2 ** 31, 2 ** 32 + 5, Infinity].map((ms) => clock.after(ms, () => firedCount++));
+        await advance(20);
+        for (const cancel of cancels) cancel();
+        assertEqual('how many timers fired at once', firedCount, 0);
+      }),
+    ),
     test('arms timers from within timers, to fire later', async (clock, advance) => {
       const firedNames: string[] = [];
       clock.after(1, () => {
@@ -192,14 +203,16 @@ function orderCases(test: ClockTest, { orderedTies }: ClockSupports): Conformanc
 
 function cancelCases(test: ClockTest): ConformanceCase[] {
   return [
-    // A cancelled timer never fires, and cancelling twice is harmless.
-    test('fires nothing that was cancelled, however often', async (clock, advance) => {
-      let firedCount = 0;
-      const cancels = [0, 5, 10].map((ms) => clock.after(ms, () => firedCount++));
-      for (const cancel of [...cancels, ...cancels]) cancel();
-      await advance(30);
-      assertEqual('how many timers fired', firedCount, 0);
-    }),
+    described(
+      'A cancelled timer never fires, and cancelling twice is harmless.',
+      test('fires nothing that was cancelled, however often', async (clock, advance) => {
+        let firedCount = 0;
+        const cancels = [0, 5, 10].map((ms) => clock.after(ms, () => firedCount++));
+        for (const cancel of [...cancels, ...cancels]) cancel();
+        await advance(30);
+        assertEqual('how many timers fired', firedCount, 0);
+      }),
+    ),
     test('cancels one timer only', async (clock, advance) => {
       const firedNames: string[] = [];
       clock.after(5, () => firedNames.push('first'));
@@ -209,19 +222,21 @@ function cancelCases(test: ClockTest): ConformanceCase[] {
       await advance(30);
       assertEqual('the timers that fired', firedNames.sort(), ['first', 'third']);
     }),
-    // Cancelling a timer inside or after its own callback has no effect.
-    test('takes a cancel after the timer fired, and within it, for nothing', async (clock, advance) => {
-      let firedCount = 0;
-      const cancel = clock.after(1, () => {
-        firedCount++;
+    described(
+      'Cancelling a timer inside or after its own callback has no effect.',
+      test('takes a cancel after the timer fired, and within it, for nothing', async (clock, advance) => {
+        let firedCount = 0;
+        const cancel = clock.after(1, () => {
+          firedCount++;
+          cancel();
+        });
+        await advance(20);
+        clock.after(1, () => firedCount++);
         cancel();
-      });
-      await advance(20);
-      clock.after(1, () => firedCount++);
-      cancel();
-      await advance(20);
-      assertEqual('how many timers fired', firedCount, 2);
-    }),
+        await advance(20);
+        assertEqual('how many timers fired', firedCount, 2);
+      }),
+    ),
     test('cancels a timer that is due, from within another', async (clock, advance) => {
       let firedCount = 0;
       const cancels: (() => void)[] = [];

@@ -1,5 +1,5 @@
 import { CANCELLED_OUTCOME, type JobEngine, type UpsertedJob } from '../../../services/jobs/engine.js';
-import { assert, rejects, assertEqual, skipUnless, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, skipUnless, described, type ConformanceCase } from './case.js';
 import {
   assertFields,
   HOUR,
@@ -69,21 +69,23 @@ function upsertCases(test: FeatureTest): ConformanceCase[] {
       const [id] = await engine.upsert(f.queue, jobsToUpsert(f, 'replace', 'b'));
       await f.assertJob(id!, { input: 'b', checkpoint: null });
     }),
-    // Repeated upserts cannot postpone a job beyond `maxDelayMs`. Once due, it keeps its position in the queue.
-    test('upsert', 'delays a replaced job by at most maxDelayMs, and then keeps its turn', async (f, engine) => {
-      skipUnless(engine.caps.maxDelay === true, 'maxDelay');
-      const replace = (id: string) =>
-        engine.upsert(f.queue, [{ ...jobsToUpsert(f, 'replace', { id, delayMs: HOUR })[0]!, maxDelayMs: SHORT_MS }]);
-      for (const input of ['a', 'b', 'c']) {
-        await replace(input);
-        const { addedAt, runAt } = await f.assertJob('a', { input });
-        assertEqual('the delay', runAt! - addedAt, SHORT_MS);
-        await f.pass(SHORT_MS);
-        await f.add(`after ${input}`);
-        await engine.counts(f.queue);
-      }
-      await f.claimNext('a');
-    }),
+    described(
+      'Repeated upserts cannot postpone a job beyond `maxDelayMs`. Once due, it keeps its position in the queue.',
+      test('upsert', 'delays a replaced job by at most maxDelayMs, and then keeps its turn', async (f, engine) => {
+        skipUnless(engine.caps.maxDelay === true, 'maxDelay');
+        const replace = (id: string) =>
+          engine.upsert(f.queue, [{ ...jobsToUpsert(f, 'replace', { id, delayMs: HOUR })[0]!, maxDelayMs: SHORT_MS }]);
+        for (const input of ['a', 'b', 'c']) {
+          await replace(input);
+          const { addedAt, runAt } = await f.assertJob('a', { input });
+          assertEqual('the delay', runAt! - addedAt, SHORT_MS);
+          await f.pass(SHORT_MS);
+          await f.add(`after ${input}`);
+          await engine.counts(f.queue);
+        }
+        await f.claimNext('a');
+      }),
+    ),
     test('upsert', 'adds one job for concurrent upserts', async (f, engine) => {
       const calls = numberedIds(6).map((id, index) =>
         (index % 2 ? engine : f.other).upsert!(f.queue, jobsToUpsert(f, 'keep', id)),
@@ -96,35 +98,39 @@ function upsertCases(test: FeatureTest): ConformanceCase[] {
 
 function cancelCases(test: FeatureTest): ConformanceCase[] {
   const runningJobCases = (['dead', 'removed'] as const).map((mode) =>
-    // Cancelling a running job only marks it. It blocks its key until a worker settles it.
-    test('cancel', `holds the key of a running job that is to end as ${mode}`, async (f, engine) => {
-      const renew = async ({ id, claim }: ClaimedTestJob) =>
-        (await engine.exchange(f.queue, [{ id, claim, type: 'renew', ttlMs: 1 }], null)).answers;
-      await f.add(...withSameKey('a', 'b'));
-      const first = await f.claimNext('a');
-      assertEqual('the results of cancel', await engine.cancel(f.queue, ['a', 'nobody'], mode), ['marked', false]);
-      await f.assertNone();
-      assertEqual('a renewal', await renew(first), [mode]);
-      const second = await f.claimNext('a');
-      assertFields('the job reclaimed after its lease expired', second, { cancelled: mode });
-      assertEqual('a renewal by the former worker', await renew(first), [false]);
-      await f.settle(second, { type: 'retry', delayMs: HOUR, outcome: '{}' });
-      await f.claimOnly(['b']);
-      if (mode === 'dead') await f.assertJob('a', { state: 'dead', outcome: CANCELLED_OUTCOME });
-      else assertEqual('the removed job', await engine.get(f.queue, 'a'), null);
-    }),
+    described(
+      'Cancelling a running job only marks it. It blocks its key until a worker settles it.',
+      test('cancel', `holds the key of a running job that is to end as ${mode}`, async (f, engine) => {
+        const renew = async ({ id, claim }: ClaimedTestJob) =>
+          (await engine.exchange(f.queue, [{ id, claim, type: 'renew', ttlMs: 1 }], null)).answers;
+        await f.add(...withSameKey('a', 'b'));
+        const first = await f.claimNext('a');
+        assertEqual('the results of cancel', await engine.cancel(f.queue, ['a', 'nobody'], mode), ['marked', false]);
+        await f.assertNone();
+        assertEqual('a renewal', await renew(first), [mode]);
+        const second = await f.claimNext('a');
+        assertFields('the job reclaimed after its lease expired', second, { cancelled: mode });
+        assertEqual('a renewal by the former worker', await renew(first), [false]);
+        await f.settle(second, { type: 'retry', delayMs: HOUR, outcome: '{}' });
+        await f.claimOnly(['b']);
+        if (mode === 'dead') await f.assertJob('a', { state: 'dead', outcome: CANCELLED_OUTCOME });
+        else assertEqual('the removed job', await engine.get(f.queue, 'a'), null);
+      }),
+    ),
   );
   return [
     ...runningJobCases,
-    // If a cancelled child succeeds anyway, its parent sees a normal success.
-    test('cancel', 'leaves no mark on a cancelled child that succeeds', async (f, engine) => {
-      await f.add({ id: 'parent', children: { group: f.queue, jobs: f.jobs('a') } });
-      const child = await f.claimNext('a');
-      await engine.cancel(f.queue, ['a'], 'dead');
-      await f.settle(child, { type: 'done' });
-      await f.claimNext('parent');
-      assertEqual('outcomes', await engine.childOutcomes(f.queue, 'parent', 0), [{ state: 'done', outcome: null }]);
-    }),
+    described(
+      'If a cancelled child succeeds anyway, its parent sees a normal success.',
+      test('cancel', 'leaves no mark on a cancelled child that succeeds', async (f, engine) => {
+        await f.add({ id: 'parent', children: { group: f.queue, jobs: f.jobs('a') } });
+        const child = await f.claimNext('a');
+        await engine.cancel(f.queue, ['a'], 'dead');
+        await f.settle(child, { type: 'done' });
+        await f.claimNext('parent');
+        assertEqual('outcomes', await engine.childOutcomes(f.queue, 'parent', 0), [{ state: 'done', outcome: null }]);
+      }),
+    ),
     test('cancel', 'lets a cancelled parent that is retried wait for its children', async (f, engine) => {
       await f.add({ id: 'parent', children: { group: f.queue, jobs: f.jobs('a', 'b') } });
       const children = await f.claimOnly(['a', 'b']);
@@ -168,21 +174,24 @@ function exchangeAndRunNowCases(test: FeatureTest): ConformanceCase[] {
       }
       await f.assertJob('b', { attempts: 1 });
     }),
-    test('runNow', 'ends a delay or the pause before a retry', async (f, engine) => {
-      await f.add('retried', 'running', ...['a', 'b'].map((id) => ({ id, key: 'k', delayMs: HOUR })));
-      const [retried] = await f.claimOnly(['retried', 'running']);
-      await f.settle(retried!, { type: 'retry', delayMs: HOUR });
-      assertEqual('the results of runNow', await engine.runNow(f.queue, ['retried', 'running', 'b', 'x']), [
-        true,
-        false,
-        true,
-        false,
-      ]);
-      await f.claimOnly(['retried']);
-      await engine.runNow(f.queue, ['a']);
-      await f.finish(await f.claimOnly(['a']));
-      await f.claimOnly(['b']);
-    }),
+    described(
+      '`runNow` makes a delayed job due, and skips the backoff of a retry.',
+      test('runNow', 'ends a delay or the pause before a retry', async (f, engine) => {
+        await f.add('retried', 'running', ...['a', 'b'].map((id) => ({ id, key: 'k', delayMs: HOUR })));
+        const [retried] = await f.claimOnly(['retried', 'running']);
+        await f.settle(retried!, { type: 'retry', delayMs: HOUR });
+        assertEqual('the results of runNow', await engine.runNow(f.queue, ['retried', 'running', 'b', 'x']), [
+          true,
+          false,
+          true,
+          false,
+        ]);
+        await f.claimOnly(['retried']);
+        await engine.runNow(f.queue, ['a']);
+        await f.finish(await f.claimOnly(['a']));
+        await f.claimOnly(['b']);
+      }),
+    ),
   ];
 }
 
@@ -198,28 +207,30 @@ function diagnosticCases(test: FeatureTest): ConformanceCase[] {
       const waiting = (await f.pages('waiting', 2)).flat().filter(({ key }) => key === 'k');
       assertEqual('the order of jobs from list', idsOf(waiting), ['z', '9', '10', 'a']);
     }),
-    // `stalls` reports the earliest lease expiry, and the key that has been blocked longest.
-    test('stalls', 'reports the first lease and the key that is blocked longest', async (f, engine) => {
-      assertFields('an empty queue', await engine.stalls(f.queue), {
-        firstLeaseEndsAt: null,
-        isRateLimited: false,
-        blocked: null,
-      });
-      const keys = ['m', 'a', 'z'];
-      await f.add(...keys.map((key) => ({ id: key, key })));
-      await f.take(3);
-      for (const key of keys) {
-        await f.add({ id: `behind ${key}`, key });
-        await f.pass();
-      }
-      const { now, firstLeaseEndsAt, blocked } = await engine.stalls(f.queue);
-      assert(
-        firstLeaseEndsAt! > now && firstLeaseEndsAt! <= now + HOUR,
-        'a lease to end within an hour',
-        firstLeaseEndsAt,
-      );
-      assertEqual('the blocked key', blocked, { key: 'm', dueAt: (await f.assertJob('behind m', {})).runAt });
-    }),
+    described(
+      '`stalls` reports the earliest lease expiry, and the key that has been blocked longest.',
+      test('stalls', 'reports the first lease and the key that is blocked longest', async (f, engine) => {
+        assertFields('an empty queue', await engine.stalls(f.queue), {
+          firstLeaseEndsAt: null,
+          isRateLimited: false,
+          blocked: null,
+        });
+        const keys = ['m', 'a', 'z'];
+        await f.add(...keys.map((key) => ({ id: key, key })));
+        await f.take(3);
+        for (const key of keys) {
+          await f.add({ id: `behind ${key}`, key });
+          await f.pass();
+        }
+        const { now, firstLeaseEndsAt, blocked } = await engine.stalls(f.queue);
+        assert(
+          firstLeaseEndsAt! > now && firstLeaseEndsAt! <= now + HOUR,
+          'a lease to end within an hour',
+          firstLeaseEndsAt,
+        );
+        assertEqual('the blocked key', blocked, { key: 'm', dueAt: (await f.assertJob('behind m', {})).runAt });
+      }),
+    ),
   ];
 }
 

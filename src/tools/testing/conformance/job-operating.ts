@@ -1,5 +1,5 @@
 import type { JobEngine, NewJob } from '../../../services/jobs/engine.js';
-import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.js';
 import { assertFields, HOUR, idsOf, numberedIds, SHORT_MS, type JobFixture, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
@@ -8,39 +8,41 @@ import { parent } from './job-data.js';
  * is the `JobFixture`, `f.other` is a second engine on the same storage, and `f.pass` lets time pass.
  */
 export function operatingCases(test: JobTest): ConformanceCase[] {
-  return [queryCases, actionCases, scheduleCases, watchCases].flatMap((cases) => cases(test));
+  return [queryCases, actionCases, removalCases, scheduleCases, watchCases].flatMap((cases) => cases(test));
 }
 
 function queryCases(test: JobTest): ConformanceCase[] {
   return [
-    // `counts` returns the number of jobs in each state, and how long the oldest due job has waited.
-    test('counts jobs, and tells for how long the oldest could have started', async (f) => {
-      const emptyCounts = { waiting: 0, running: 0, done: 0, dead: 0, delayed: 0, oldestMs: 0, isPaused: false };
-      const assertCounts = async (expected: object) =>
-        assertFields('counts', await f.other.counts(f.queue), { ...emptyCounts, ...expected });
-      await assertCounts({});
-      await f.add('done', 'dead', 'retry', { id: 'k0', key: 'k' }, { id: 'k1', key: 'k' });
-      await f.add({ id: 'later', delayMs: HOUR }, ...['j0', 'j1'].map((id) => ({ id, key: 'j', delayMs: HOUR })));
-      const [done, dead, retry] = await f.claimOnly(['done', 'dead', 'retry', 'k0']);
-      await f.finish([done!]);
-      await f.finish([dead!], 'dead');
-      await f.settle(retry!, { type: 'retry', delayMs: HOUR });
-      await f.pass();
-      await assertCounts({ waiting: 5, running: 1, done: 1, dead: 1, delayed: 3 });
-      const from = await f.now();
-      await f.add({ id: 'old', delayMs: 1 });
-      await f.pass(SHORT_MS + 1);
-      await f.add({ id: 'new', priority: 1 });
-      const { oldestMs, delayed } = await f.engine.counts(f.queue);
-      assert(
-        oldestMs >= SHORT_MS && oldestMs <= (await f.now()) - from,
-        'oldestMs to be the age of the oldest due job',
-        oldestMs,
-      );
-      assertEqual('the delayed count after a job became due', delayed, 3);
-      await f.engine.remove(f.queue, ['done', 'dead', 'retry', 'k0', 'k1', 'later', 'j0', 'j1', 'old', 'new']);
-      await assertCounts({});
-    }),
+    described(
+      '`counts` returns the number of jobs in each state, and how long the oldest due job has waited.',
+      test('counts jobs, and tells for how long the oldest could have started', async (f) => {
+        const emptyCounts = { waiting: 0, running: 0, done: 0, dead: 0, delayed: 0, oldestMs: 0, isPaused: false };
+        const assertCounts = async (expected: object) =>
+          assertFields('counts', await f.other.counts(f.queue), { ...emptyCounts, ...expected });
+        await assertCounts({});
+        await f.add('done', 'dead', 'retry', { id: 'k0', key: 'k' }, { id: 'k1', key: 'k' });
+        await f.add({ id: 'later', delayMs: HOUR }, ...['j0', 'j1'].map((id) => ({ id, key: 'j', delayMs: HOUR })));
+        const [done, dead, retry] = await f.claimOnly(['done', 'dead', 'retry', 'k0']);
+        await f.finish([done!]);
+        await f.finish([dead!], 'dead');
+        await f.settle(retry!, { type: 'retry', delayMs: HOUR });
+        await f.pass();
+        await assertCounts({ waiting: 5, running: 1, done: 1, dead: 1, delayed: 3 });
+        const from = await f.now();
+        await f.add({ id: 'old', delayMs: 1 });
+        await f.pass(SHORT_MS + 1);
+        await f.add({ id: 'new', priority: 1 });
+        const { oldestMs, delayed } = await f.engine.counts(f.queue);
+        assert(
+          oldestMs >= SHORT_MS && oldestMs <= (await f.now()) - from,
+          'oldestMs to be the age of the oldest due job',
+          oldestMs,
+        );
+        assertEqual('the delayed count after a job became due', delayed, 3);
+        await f.engine.remove(f.queue, ['done', 'dead', 'retry', 'k0', 'k1', 'later', 'j0', 'j1', 'old', 'new']);
+        await assertCounts({});
+      }),
+    ),
     test('lists each state in pages, and finished jobs newest first', async (f) => {
       const listIds = async (state: 'waiting' | 'running' | 'done' | 'dead') => idsOf((await f.pages(state, 2)).flat());
       assertEqual('a queue that was never used', await listIds('done'), []);
@@ -79,52 +81,64 @@ function queryCases(test: JobTest): ConformanceCase[] {
 
 function actionCases(test: JobTest): ConformanceCase[] {
   return [
-    // A paused queue starts no jobs, but still accepts new jobs and the results of running ones.
-    test('starts nothing in a paused queue, and takes jobs and settlements', async (f) => {
-      await f.add('lost', 'ends');
-      const [lost, finishing] = await f.claimOnly(['lost', 'ends']);
-      for (const _ of [1, 2]) await f.engine.setPaused(f.queue, true);
-      await f.settle(lost!, { type: 'renew', ttlMs: 1 });
-      await f.finish([finishing!]);
-      await f.add('new');
-      await f.pass(2);
-      await f.assertNone();
-      assertFields('counts', await f.other.counts(f.queue), { isPaused: true, waiting: 1 });
-      await f.other.setPaused(f.queue, false);
-      await f.claimOnly(['lost', 'new']);
-    }),
-    // Retrying a dead job resets its attempts, and puts it behind the other jobs of its key.
-    test('makes a dead job wait again, last of its key and with no attempts', async (f) => {
-      await f.add(...numberedIds(3).map((id) => ({ id, key: 'k' })));
-      const first = await f.claimNext('0');
-      await f.finish([first], 'dead');
-      const dead = await f.assertJob('0', { state: 'dead' });
-      assertEqual('the results of retry', await f.engine.retry(f.queue, ['1', '0', 'nobody']), [false, true, false]);
-      assertEqual('a repeated retry', await f.engine.retry(f.queue, ['0']), [false]);
-      await f.assertJob('0', { state: 'waiting', attempts: 0, token: dead.token, finishedAt: null });
-      for (const id of ['1', '2', '0']) await f.finish(await f.claimOnly([id]));
-      const { token } = await f.assertJob('0', { attempts: 1 });
-      assert(token > dead.token, `a token above ${dead.token}`, token);
-      assertEqual('retrying a job that is done', await f.engine.retry(f.queue, ['0']), [false]);
-      assertFields('counts', await f.engine.counts(f.queue), { waiting: 0, done: 3, dead: 0 });
-    }),
+    described(
+      'A paused queue starts no jobs, but still accepts new jobs and the results of running ones.',
+      test('starts nothing in a paused queue, and takes jobs and settlements', async (f) => {
+        await f.add('lost', 'ends');
+        const [lost, finishing] = await f.claimOnly(['lost', 'ends']);
+        for (const _ of [1, 2]) await f.engine.setPaused(f.queue, true);
+        await f.settle(lost!, { type: 'renew', ttlMs: 1 });
+        await f.finish([finishing!]);
+        await f.add('new');
+        await f.pass(2);
+        await f.assertNone();
+        assertFields('counts', await f.other.counts(f.queue), { isPaused: true, waiting: 1 });
+        await f.other.setPaused(f.queue, false);
+        await f.claimOnly(['lost', 'new']);
+      }),
+    ),
+    described(
+      'Retrying a dead job resets its attempts, and puts it behind the other jobs of its key.',
+      test('makes a dead job wait again, last of its key and with no attempts', async (f) => {
+        await f.add(...numberedIds(3).map((id) => ({ id, key: 'k' })));
+        const first = await f.claimNext('0');
+        await f.finish([first], 'dead');
+        const dead = await f.assertJob('0', { state: 'dead' });
+        assertEqual('the results of retry', await f.engine.retry(f.queue, ['1', '0', 'nobody']), [false, true, false]);
+        assertEqual('a repeated retry', await f.engine.retry(f.queue, ['0']), [false]);
+        await f.assertJob('0', { state: 'waiting', attempts: 0, token: dead.token, finishedAt: null });
+        for (const id of ['1', '2', '0']) await f.finish(await f.claimOnly([id]));
+        const { token } = await f.assertJob('0', { attempts: 1 });
+        assert(token > dead.token, `a token above ${dead.token}`, token);
+        assertEqual('retrying a job that is done', await f.engine.retry(f.queue, ['0']), [false]);
+        assertFields('counts', await f.engine.counts(f.queue), { waiting: 0, done: 3, dead: 0 });
+      }),
+    ),
     test('retries the jobs of a key in the order of the given ids', async (f) => {
       await f.add(...numberedIds(3).map((id) => ({ id, key: 'k' })));
       for (const id of numberedIds(3)) await f.finish([await f.claimNext(id)], 'dead');
       await f.engine.retry(f.queue, ['1', '2', '0']);
       for (const id of ['1', '2', '0']) await f.finish(await f.claimOnly([id]));
     }),
-    test('forgets a removed job, and refuses its worker when the id is used again', async (f) => {
-      await f.add('a');
-      const oldClaim = await f.claimNext('a');
-      await f.settle(oldClaim, { type: 'renew', ttlMs: 1, checkpoint: 'old' });
-      assertEqual('the results of remove', await f.engine.remove(f.queue, ['nobody', 'a']), [false, true]);
-      assertEqual('a repeated remove', await f.engine.remove(f.queue, ['a']), [false]);
-      assertEqual('adding the id of the removed job', await f.add('a'), [true]);
-      const [job] = await f.claimOnly(['a']);
-      assertFields('the new job', job!, { attempts: 1, checkpoint: null, wasLost: false });
-      assertEqual('a settlement by the former worker', await f.settle(oldClaim, { type: 'done' }), false);
-    }),
+  ];
+}
+
+function removalCases(test: JobTest): ConformanceCase[] {
+  return [
+    described(
+      'The worker of a removed job cannot settle a new job with the same id.',
+      test('forgets a removed job, and refuses its worker when the id is used again', async (f) => {
+        await f.add('a');
+        const oldClaim = await f.claimNext('a');
+        await f.settle(oldClaim, { type: 'renew', ttlMs: 1, checkpoint: 'old' });
+        assertEqual('the results of remove', await f.engine.remove(f.queue, ['nobody', 'a']), [false, true]);
+        assertEqual('a repeated remove', await f.engine.remove(f.queue, ['a']), [false]);
+        assertEqual('adding the id of the removed job', await f.add('a'), [true]);
+        const [job] = await f.claimOnly(['a']);
+        assertFields('the new job', job!, { attempts: 1, checkpoint: null, wasLost: false });
+        assertEqual('a settlement by the former worker', await f.settle(oldClaim, { type: 'done' }), false);
+      }),
+    ),
     test('sweeps the oldest finished jobs of a state, by count and by age', async (f) => {
       const sweep = (state: 'done' | 'dead', maxAgeMs: number, maxCount: number) =>
         f.engine.sweep(f.queue, { state, maxAgeMs, maxCount });
@@ -148,25 +162,27 @@ function scheduleCases(test: JobTest): ConformanceCase[] {
   const readSchedules = async (f: JobFixture, name: string | null) =>
     (await f.other.schedules(f.queue, name)).schedules.map(({ name, text }) => [name, text]);
   return [
-    // `changeSchedule` is a compare-and-swap that adds its jobs atomically.
-    test('changes a schedule and adds its jobs in one step, if it is as expected', async (f) => {
-      const change = (expected: string | null, text: string | null, ...jobs: NewJob[]) =>
-        f.engine.changeSchedule(f.queue, { name: 's', expected, text, jobs });
-      assertEqual('a schedule that does not exist', await change('a', 'b', ...f.jobs('no')), false);
-      assertEqual('removing a schedule that does not exist', await change(null, null), true);
-      assertEqual('creating a schedule', await change(null, 'a', ...f.jobs('1')), true);
-      for (const wrongValue of [null, 'A', 'a ', ''])
-        assertEqual('a change with the wrong expected value', await change(wrongValue, 'b', ...f.jobs('no')), false);
-      await rejects('a change that adds a job to a full queue', 'queue-full', () =>
-        change('a', 'b', ...f.jobs({ id: 'no', maxJobs: 1 })),
-      );
-      assertEqual('a change to the same value', await change('a', 'a'), true);
-      assertEqual('a change that adds an existing job', await change('a', 'b', ...f.jobs('1', '2')), true);
-      assertEqual('the schedule', await readSchedules(f, 's'), [['s', 'b']]);
-      assertEqual('removing the schedule', await change('b', null), true);
-      assertEqual('the remaining schedules', await readSchedules(f, null), []);
-      await f.claimOnly(['1', '2']);
-    }),
+    described(
+      '`changeSchedule` is a compare-and-swap that adds its jobs atomically.',
+      test('changes a schedule and adds its jobs in one step, if it is as expected', async (f) => {
+        const change = (expected: string | null, text: string | null, ...jobs: NewJob[]) =>
+          f.engine.changeSchedule(f.queue, { name: 's', expected, text, jobs });
+        assertEqual('a schedule that does not exist', await change('a', 'b', ...f.jobs('no')), false);
+        assertEqual('removing a schedule that does not exist', await change(null, null), true);
+        assertEqual('creating a schedule', await change(null, 'a', ...f.jobs('1')), true);
+        for (const wrongValue of [null, 'A', 'a ', ''])
+          assertEqual('a change with the wrong expected value', await change(wrongValue, 'b', ...f.jobs('no')), false);
+        await rejects('a change that adds a job to a full queue', 'queue-full', () =>
+          change('a', 'b', ...f.jobs({ id: 'no', maxJobs: 1 })),
+        );
+        assertEqual('a change to the same value', await change('a', 'a'), true);
+        assertEqual('a change that adds an existing job', await change('a', 'b', ...f.jobs('1', '2')), true);
+        assertEqual('the schedule', await readSchedules(f, 's'), [['s', 'b']]);
+        assertEqual('removing the schedule', await change('b', null), true);
+        assertEqual('the remaining schedules', await readSchedules(f, null), []);
+        await f.claimOnly(['1', '2']);
+      }),
+    ),
     test('keeps schedules by queue and name', async (f) => {
       const text = '😀"\\\n\''.repeat(256);
       for (const name of ['c', 'a', 'b'])

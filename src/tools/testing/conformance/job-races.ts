@@ -1,6 +1,6 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { JobEngine, JobLimits } from '../../../services/jobs/engine.js';
-import { assert, assertEqual, type ConformanceCase } from './case.js';
+import { assert, assertEqual, described, type ConformanceCase } from './case.js';
 import {
   assertFields,
   HOUR,
@@ -38,70 +38,78 @@ const LIMITS: readonly (readonly [string, JobLimits, number])[] = [
 function atomicityCases(test: JobTest): ConformanceCase[] {
   return [
     ...LIMITS.map(([label, limits, count]) =>
-      // Concurrent claims never get the same job, and together stay within each limit.
-      test(`gives ${label} to claims at the same time`, async (f) => {
-        const isKeyed = label.includes('key');
-        await f.add(...numberedIds(20).map((id) => ({ id, key: isKeyed ? 'k' : null })));
-        const ids: string[] = [];
-        await f.until(`claims to return ${count} jobs`, async () => {
-          const results = await inParallel(f, (engine) => f.claim({ maxJobs: 3, limits }, engine));
-          return ids.push(...results.flatMap(({ jobs }) => idsOf(jobs))) >= count;
-        });
-        assertEqual(
-          'the number of claimed jobs, and of distinct ones',
-          [ids.length, new Set(ids).size],
-          [count, count],
-        );
-        if (isKeyed) assertEqual('the claimed jobs', ids.sort(), numberedIds(count).sort());
-        await f.assertNone(limits);
+      described(
+        'Concurrent claims never get the same job, and together stay within each limit.',
+        test(`gives ${label} to claims at the same time`, async (f) => {
+          const isKeyed = label.includes('key');
+          await f.add(...numberedIds(20).map((id) => ({ id, key: isKeyed ? 'k' : null })));
+          const ids: string[] = [];
+          await f.until(`claims to return ${count} jobs`, async () => {
+            const results = await inParallel(f, (engine) => f.claim({ maxJobs: 3, limits }, engine));
+            return ids.push(...results.flatMap(({ jobs }) => idsOf(jobs))) >= count;
+          });
+          assertEqual(
+            'the number of claimed jobs, and of distinct ones',
+            [ids.length, new Set(ids).size],
+            [count, count],
+          );
+          if (isKeyed) assertEqual('the claimed jobs', ids.sort(), numberedIds(count).sort());
+          await f.assertNone(limits);
+        }),
+      ),
+    ),
+    described(
+      'Of several concurrent calls that add the same id or change the same schedule, exactly one succeeds.',
+      test('lets one of several calls at the same time add an id, or change a schedule', async (f) => {
+        const ids = numberedIds(5);
+        const added = await inParallel(f, (engine, i) => engine.add(f.jobs(...(i < 3 ? ids : [...ids].reverse()))));
+        assertEqual('the number of added jobs', added.flat().filter(Boolean).length, 5);
+        for (const [expected, text] of [
+          [null, 'a'],
+          ['a', 'b'],
+        ] as const) {
+          const changed = await inParallel(f, (engine, i) =>
+            engine.changeSchedule(f.queue, { name: 's', expected, text, jobs: f.jobs(`${text}${i}`) }),
+          );
+          assertEqual('the number of successful schedule changes', changed.filter(Boolean).length, 1);
+        }
+        assertFields('counts', await f.engine.counts(f.queue), { waiting: 7 });
       }),
     ),
-    // Of several concurrent calls that add the same id or change the same schedule, exactly one succeeds.
-    test('lets one of several calls at the same time add an id, or change a schedule', async (f) => {
-      const ids = numberedIds(5);
-      const added = await inParallel(f, (engine, i) => engine.add(f.jobs(...(i < 3 ? ids : [...ids].reverse()))));
-      assertEqual('the number of added jobs', added.flat().filter(Boolean).length, 5);
-      for (const [expected, text] of [
-        [null, 'a'],
-        ['a', 'b'],
-      ] as const) {
-        const changed = await inParallel(f, (engine, i) =>
-          engine.changeSchedule(f.queue, { name: 's', expected, text, jobs: f.jobs(`${text}${i}`) }),
+    described(
+      'With `caps.exactMaxJobs`, concurrent adds never exceed `maxJobs`.',
+      test('holds maxJobs against adds at the same time, if it promises so', async (f) => {
+        await inParallel(f, (engine, i) =>
+          engine.add(f.jobs({ id: String(i), maxJobs: 3 })).catch((error: unknown) => {
+            if (!isQuorateError(error, 'queue-full')) throw error;
+          }),
         );
-        assertEqual('the number of successful schedule changes', changed.filter(Boolean).length, 1);
-      }
-      assertFields('counts', await f.engine.counts(f.queue), { waiting: 7 });
-    }),
-    // With `caps.exactMaxJobs`, concurrent adds never exceed `maxJobs`.
-    test('holds maxJobs against adds at the same time, if it promises so', async (f) => {
-      await inParallel(f, (engine, i) =>
-        engine.add(f.jobs({ id: String(i), maxJobs: 3 })).catch((error: unknown) => {
-          if (!isQuorateError(error, 'queue-full')) throw error;
-        }),
-      );
-      const { waiting } = await f.engine.counts(f.queue);
-      assert(f.engine.caps.exactMaxJobs ? waiting === 3 : waiting >= 3, '3 jobs', waiting);
-    }),
+        const { waiting } = await f.engine.counts(f.queue);
+        assert(f.engine.caps.exactMaxJobs ? waiting === 3 : waiting >= 3, '3 jobs', waiting);
+      }),
+    ),
   ];
 }
 
 function handoverCases(test: JobTest): ConformanceCase[] {
   return [
-    // A job that is added just as the previous job of its key ends still becomes claimable.
-    test('strands no job that is added while the one before it ends', async (f) => {
-      const jobsOfRound = (i: number) => numberedIds(6).map((key) => ({ id: `${key}-${i}`, key }));
-      await f.add(...jobsOfRound(0));
-      for (let i = 0; i < 8; i++) {
-        const claimed = await f.claimOnly(idsOf(jobsOfRound(i)));
-        const end = (engine: JobEngine, job: ClaimedTestJob) =>
-          i % 4 === 3 ? engine.remove(f.queue, [job.id]) : f.finish([job], 'done', engine);
-        await Promise.all([
-          inParallel<unknown>(f, (engine, key) => end(engine, claimed[key]!)),
-          inParallel(f, (engine, key) => engine.add(f.jobs(jobsOfRound(i + 1)[5 - key]!))),
-        ]);
-      }
-      await f.claimOnly(idsOf(jobsOfRound(8)));
-    }),
+    described(
+      'A job that is added just as the previous job of its key ends still becomes claimable.',
+      test('strands no job that is added while the one before it ends', async (f) => {
+        const jobsOfRound = (i: number) => numberedIds(6).map((key) => ({ id: `${key}-${i}`, key }));
+        await f.add(...jobsOfRound(0));
+        for (let i = 0; i < 8; i++) {
+          const claimed = await f.claimOnly(idsOf(jobsOfRound(i)));
+          const end = (engine: JobEngine, job: ClaimedTestJob) =>
+            i % 4 === 3 ? engine.remove(f.queue, [job.id]) : f.finish([job], 'done', engine);
+          await Promise.all([
+            inParallel<unknown>(f, (engine, key) => end(engine, claimed[key]!)),
+            inParallel(f, (engine, key) => engine.add(f.jobs(jobsOfRound(i + 1)[5 - key]!))),
+          ]);
+        }
+        await f.claimOnly(idsOf(jobsOfRound(8)));
+      }),
+    ),
     test('starts a parent whose children end at the same time', async (f) => {
       for (const id of ['p', 'q', 'r']) {
         const ids = numberedIds(6).map((n) => id + n);

@@ -1,4 +1,4 @@
-import { rejects, assertEqual, type ConformanceCase } from './case.js';
+import { rejects, assertEqual, described, type ConformanceCase } from './case.js';
 import { assertFields, HOUR, SHORT_MS, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
@@ -42,16 +42,18 @@ function retryCases(test: JobTest): ConformanceCase[] {
       await f.settle(first, { type: 'retry', delayMs: 0 });
       for (const id of ['second', 'first']) await f.claimNext(id);
     }),
-    // Retried dead jobs count towards `maxJobs` again, and removing finished jobs frees no capacity.
-    test('counts dead jobs against maxJobs once they wait again, and gains no room from finished ones', async (f) => {
-      await f.add('a', 'b', 'c', 'd');
-      await f.finish(await f.claimOnly(['a', 'b', 'c', 'd']), 'dead');
-      await f.engine.retry(f.queue, ['a', 'b']);
-      await f.engine.remove(f.queue, ['c']);
-      await f.engine.sweep(f.queue, { state: 'dead', maxAgeMs: HOUR, maxCount: 0 });
-      await f.add({ id: 'third', maxJobs: 3 });
-      await rejects('a fourth job with maxJobs 3', 'queue-full', () => f.add({ id: 'fourth', maxJobs: 3 }));
-    }),
+    described(
+      'Retried dead jobs count towards `maxJobs` again, and removing finished jobs frees no capacity.',
+      test('counts dead jobs against maxJobs once they wait again, and gains no room from finished ones', async (f) => {
+        await f.add('a', 'b', 'c', 'd');
+        await f.finish(await f.claimOnly(['a', 'b', 'c', 'd']), 'dead');
+        await f.engine.retry(f.queue, ['a', 'b']);
+        await f.engine.remove(f.queue, ['c']);
+        await f.engine.sweep(f.queue, { state: 'dead', maxAgeMs: HOUR, maxCount: 0 });
+        await f.add({ id: 'third', maxJobs: 3 });
+        await rejects('a fourth job with maxJobs 3', 'queue-full', () => f.add({ id: 'fourth', maxJobs: 3 }));
+      }),
+    ),
   ];
 }
 

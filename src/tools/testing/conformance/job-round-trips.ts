@@ -3,7 +3,7 @@
  * a cancel and a retry, for example, jobs keep their original order and due times.
  */
 import type { JobEngine } from '../../../services/jobs/engine.js';
-import { assertEqual, skipUnless, type ConformanceCase } from './case.js';
+import { assertEqual, skipUnless, described, type ConformanceCase } from './case.js';
 import { HOUR, numberedIds, type JobFixture, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
@@ -77,18 +77,20 @@ function singleJobCases(test: RoundTripTest): ConformanceCase[] {
         await f.take(2, { limits: { keyConcurrency: 2 } });
       }),
     ),
-    // `upsert` never deduplicates against a job that has already run, or whose id the user chose.
-    test('never takes a job that has run or has its own id for a duplicate', async (f, engine) => {
-      await f.add({ id: 'ran', key: 'a' });
-      await f.finish([await f.claimNext('ran')], 'dead');
-      await engine.retry(f.queue, ['ran']);
-      await f.add({ id: 'named', key: 'b', meta: '{"hasOwnId":true}' });
-      for (const ifWaiting of ['replace', 'keep'] as const) {
-        const jobs = f.jobs({ id: 'a', key: 'a' }, { id: 'b', key: 'b' }).map((job) => ({ ...job, ifWaiting }));
-        assertEqual(`the ids with ${ifWaiting}`, await engine.upsert(f.queue, jobs), ['a', 'b']);
-        await engine.remove(f.queue, ['a', 'b']);
-      }
-    }),
+    described(
+      '`upsert` never deduplicates against a job that has already run, or whose id the user chose.',
+      test('never takes a job that has run or has its own id for a duplicate', async (f, engine) => {
+        await f.add({ id: 'ran', key: 'a' });
+        await f.finish([await f.claimNext('ran')], 'dead');
+        await engine.retry(f.queue, ['ran']);
+        await f.add({ id: 'named', key: 'b', meta: '{"hasOwnId":true}' });
+        for (const ifWaiting of ['replace', 'keep'] as const) {
+          const jobs = f.jobs({ id: 'a', key: 'a' }, { id: 'b', key: 'b' }).map((job) => ({ ...job, ifWaiting }));
+          assertEqual(`the ids with ${ifWaiting}`, await engine.upsert(f.queue, jobs), ['a', 'b']);
+          await engine.remove(f.queue, ['a', 'b']);
+        }
+      }),
+    ),
   ];
 }
 
@@ -108,19 +110,21 @@ function jobTreeCases(test: RoundTripTest): ConformanceCase[] {
         }
       }),
     ),
-    // A parent keeps its position in its key while it waits for a retried child in another queue.
-    test('keeps the place of a parent that waits for a retried child in another queue', async (f, engine) => {
-      const otherQueue = f.withQueue('x');
-      await f.add(
-        { ...parent(f, 'p', ...otherQueue.jobs({ id: 'child', key: 'k' })), key: 'k' },
-        { id: 'last', key: 'k' },
-      );
-      await engine.cancel(otherQueue.queue, ['child'], 'dead');
-      await engine.retry(otherQueue.queue, ['child']);
-      await f.assertNone();
-      await otherQueue.settle(await otherQueue.claimNext('child'), { type: 'done', outcome: 'good' });
-      await f.claimOnly(['p']);
-      assertEqual('outcomes', await engine.childOutcomes(f.queue, 'p', 0), [{ state: 'done', outcome: 'good' }]);
-    }),
+    described(
+      'A parent keeps its position in its key while it waits for a retried child in another queue.',
+      test('keeps the place of a parent that waits for a retried child in another queue', async (f, engine) => {
+        const otherQueue = f.withQueue('x');
+        await f.add(
+          { ...parent(f, 'p', ...otherQueue.jobs({ id: 'child', key: 'k' })), key: 'k' },
+          { id: 'last', key: 'k' },
+        );
+        await engine.cancel(otherQueue.queue, ['child'], 'dead');
+        await engine.retry(otherQueue.queue, ['child']);
+        await f.assertNone();
+        await otherQueue.settle(await otherQueue.claimNext('child'), { type: 'done', outcome: 'good' });
+        await f.claimOnly(['p']);
+        assertEqual('outcomes', await engine.childOutcomes(f.queue, 'p', 0), [{ state: 'done', outcome: 'good' }]);
+      }),
+    ),
   ];
 }

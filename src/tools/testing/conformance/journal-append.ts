@@ -1,6 +1,6 @@
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { encoder } from '../../../base/core/utf8.js';
-import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.js';
 import {
   entries,
   entry,
@@ -52,14 +52,17 @@ function storageCases(test: JournalTest): ConformanceCase[] {
       assert(!resolved, 'the promise of an append to be pending when the call returns');
       await appended;
     }),
-    test('has what was appended once the append has resolved', async (journal) => {
-      for (let index = 1; index <= 5; index++) {
-        await journal.append([entry('g', index)]);
-        assertEqual('the entry read right after the append', formatRecords(await journal.read('g', index, index)), [
-          `g${index}:g${index}`,
-        ]);
-      }
-    }),
+    described(
+      'Records can be read as soon as their append has resolved.',
+      test('has what was appended once the append has resolved', async (journal) => {
+        for (let index = 1; index <= 5; index++) {
+          await journal.append([entry('g', index)]);
+          assertEqual('the entry read right after the append', formatRecords(await journal.read('g', index, index)), [
+            `g${index}:g${index}`,
+          ]);
+        }
+      }),
+    ),
   ];
 }
 
@@ -74,12 +77,14 @@ function contentCases(test: JournalTest): ConformanceCase[] {
       const read = await (await fixture.reopen()).read('g', 1, 2);
       assertEqual('the data', [read[0]?.data, read[1]?.data.length], [data, 0]);
     }),
-    // For a `subarray`, only the viewed bytes are stored, not the whole underlying buffer.
-    test('takes views of larger memory for what they show', async (journal, fixture) => {
-      const buffer = encoder.encode('before-inside-behind');
-      await journal.append([{ group: 'g', index: 1, data: buffer.subarray(7, 13) }]);
-      assertEqual('the entries read', formatRecords(await (await fixture.reopen()).read('g', 1, 1)), ['g1:inside']);
-    }),
+    described(
+      'For a `subarray`, only the viewed bytes are stored, not the whole underlying buffer.',
+      test('takes views of larger memory for what they show', async (journal, fixture) => {
+        const buffer = encoder.encode('before-inside-behind');
+        await journal.append([{ group: 'g', index: 1, data: buffer.subarray(7, 13) }]);
+        assertEqual('the entries read', formatRecords(await (await fixture.reopen()).read('g', 1, 1)), ['g1:inside']);
+      }),
+    ),
     test('takes records of a megabyte, and thousands in one call', async (journal, fixture) => {
       const large = 'x'.repeat(1024 * 1024);
       await journal.append([entry('large', 1, large), ...entries('many', 1, 3000), entry('large', 2)]);
@@ -114,17 +119,19 @@ function contentCases(test: JournalTest): ConformanceCase[] {
 
 function truncationCases(test: JournalTest): ConformanceCase[] {
   return [
-    // Overwriting an entry discards all later entries.
-    test('replaces an entry and discards all behind it', async (journal, fixture) => {
-      await journal.append(entries('g', 1, 4));
-      await journal.append([entry('g', 2, 'new')]);
-      assertEqual('the replayed records', await replayAll(journal), ['g1:g1', 'g2:new']);
-      await journal.append([entry('g', 3, 'newer')]);
-      const reopened = await fixture.reopen();
-      const expected = ['g1:g1', 'g2:new', 'g3:newer'];
-      assertEqual('the records replayed after reopening', await replayAll(reopened), expected);
-      assertEqual('the entries read after reopening', formatRecords(await reopened.read('g', 1, 9)), expected);
-    }),
+    described(
+      'Overwriting an entry discards all later entries.',
+      test('replaces an entry and discards all behind it', async (journal, fixture) => {
+        await journal.append(entries('g', 1, 4));
+        await journal.append([entry('g', 2, 'new')]);
+        assertEqual('the replayed records', await replayAll(journal), ['g1:g1', 'g2:new']);
+        await journal.append([entry('g', 3, 'newer')]);
+        const reopened = await fixture.reopen();
+        const expected = ['g1:g1', 'g2:new', 'g3:newer'];
+        assertEqual('the records replayed after reopening', await replayAll(reopened), expected);
+        assertEqual('the entries read after reopening', formatRecords(await reopened.read('g', 1, 9)), expected);
+      }),
+    ),
     test('replaces entries within one call', async (journal, fixture) => {
       await journal.append([...entries('g', 1, 3), entry('g', 2, 'new'), entry('g', 3, 'new'), entry('g', 3, 'newer')]);
       assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g1:g1', 'g2:new', 'g3:newer']);
@@ -153,39 +160,45 @@ function truncationCases(test: JournalTest): ConformanceCase[] {
 
 function rejectionCases(test: JournalTest): ConformanceCase[] {
   return [
-    // An append that would leave a gap in the indexes is rejected as a whole.
-    test('refuses a gap, and then takes nothing of the call', async (journal, fixture) => {
-      await rejects('a first entry with index 2', 'invalid-option', () => journal.append([entry('g', 2)]));
-      await journal.append([entry('g', 1)]);
-      const gap = [entry('h', 1), entry('g', 2), entry('g', 4)];
-      await rejects('a gap within a call', 'invalid-option', () => journal.append(gap));
-      await journal.append([entry('g', 2)]);
-      assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g1:g1', 'g2:g2']);
-    }),
-    // A gap is detected even while the previous append is still in flight.
-    test('refuses a gap behind an append that is under way', async (journal, fixture) => {
-      const first = journal.append([entry('g', 1)]);
-      const gap = rejects('a gap', 'invalid-option', () => journal.append([entry('g', 3)]));
-      const second = journal.append([entry('g', 2)]);
-      await Promise.all([first, gap, second]);
-      assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g1:g1', 'g2:g2']);
-    }),
-    // An invalid record is rejected, and the journal stays usable.
-    test('refuses what is no record, and goes on', async (journal) => {
-      const data = new Uint8Array(1);
-      const invalidRecords: JournalRecord[] = [
-        { group: '', index: 0, data },
-        { group: 'g'.repeat(65), index: 0, data },
-        { group: 'ä', index: 0, data },
-        { group: 'g', index: -1, data },
-        { group: 'g', index: 1.5, data },
-        { group: 'g', index: 0, data: 'text' as unknown as Uint8Array },
-      ];
-      for (const record of invalidRecords) {
-        await rejects('an invalid record', 'invalid-option', () => journal.append([entry('h', 1), record]));
-      }
-      assertEqual('the replayed records', await replayAll(journal), []);
-      await journal.append([entry('g', 1)]);
-    }),
+    described(
+      'An append that would leave a gap in the indexes is rejected as a whole.',
+      test('refuses a gap, and then takes nothing of the call', async (journal, fixture) => {
+        await rejects('a first entry with index 2', 'invalid-option', () => journal.append([entry('g', 2)]));
+        await journal.append([entry('g', 1)]);
+        const gap = [entry('h', 1), entry('g', 2), entry('g', 4)];
+        await rejects('a gap within a call', 'invalid-option', () => journal.append(gap));
+        await journal.append([entry('g', 2)]);
+        assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g1:g1', 'g2:g2']);
+      }),
+    ),
+    described(
+      'A gap is detected even while the previous append is still in flight.',
+      test('refuses a gap behind an append that is under way', async (journal, fixture) => {
+        const first = journal.append([entry('g', 1)]);
+        const gap = rejects('a gap', 'invalid-option', () => journal.append([entry('g', 3)]));
+        const second = journal.append([entry('g', 2)]);
+        await Promise.all([first, gap, second]);
+        assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g1:g1', 'g2:g2']);
+      }),
+    ),
+    described(
+      'An invalid record is rejected, and the journal stays usable.',
+      test('refuses what is no record, and goes on', async (journal) => {
+        const data = new Uint8Array(1);
+        const invalidRecords: JournalRecord[] = [
+          { group: '', index: 0, data },
+          { group: 'g'.repeat(65), index: 0, data },
+          { group: 'ä', index: 0, data },
+          { group: 'g', index: -1, data },
+          { group: 'g', index: 1.5, data },
+          { group: 'g', index: 0, data: 'text' as unknown as Uint8Array },
+        ];
+        for (const record of invalidRecords) {
+          await rejects('an invalid record', 'invalid-option', () => journal.append([entry('h', 1), record]));
+        }
+        assertEqual('the replayed records', await replayAll(journal), []);
+        await journal.append([entry('g', 1)]);
+      }),
+    ),
   ];
 }

@@ -1,5 +1,5 @@
 import type { CheckpointOptions, Journal } from '../../../base/core/journal.js';
-import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.js';
 import {
   entries,
   entry,
@@ -35,26 +35,33 @@ const KEEP_ALL: CheckpointOptions = { keepFrom: 1, carry: [] };
 
 function compactionCases(test: JournalTest): ConformanceCase[] {
   return [
-    // A checkpoint and its `carry` records replace the entries below `keepFrom`.
-    test('puts a checkpoint and what it carries in the place of what is below keepFrom', replacesEntriesBelowKeepFrom),
+    described(
+      'A checkpoint and its `carry` records replace the entries below `keepFrom`.',
+      test(
+        'puts a checkpoint and what it carries in the place of what is below keepFrom',
+        replacesEntriesBelowKeepFrom,
+      ),
+    ),
     test('keeps all entries with keepFrom 1, but no records with index 0', async (journal, fixture) => {
       await journal.append([metadataRecord('g', 'vote'), ...entries('g', 1, 3), metadataRecord('g', 'later vote')]);
       await journal.checkpoint('g', chunksOf('state'), KEEP_ALL);
       const expected = ['g=state', 'g1:g1', 'g2:g2', 'g3:g3'];
       assertEqual('the replayed records', await replayAll(await fixture.reopen()), expected);
     }),
-    // A new checkpoint replaces the previous one and its `carry` records.
-    test('puts a newer checkpoint in the place of the older one and of what that carried', async (journal, fixture) => {
-      await journal.append(entries('g', 1, 4));
-      await journal.checkpoint('g', chunksOf('first'), {
-        keepFrom: 2,
-        carry: [metadataRecord('g', 'one'), metadataRecord('g', 'two')],
-      });
-      await journal.checkpoint('g', chunksOf('second'), { keepFrom: 4, carry: [metadataRecord('g', 'three')] });
-      const reopened = await fixture.reopen();
-      assertEqual('the replayed records', await replayAll(reopened), ['g=second', 'g0:three', 'g4:g4']);
-      assertEqual('the entries read', formatRecords(await reopened.read('g', 1, 9)), ['g4:g4']);
-    }),
+    described(
+      'A new checkpoint replaces the previous one and its `carry` records.',
+      test('puts a newer checkpoint in the place of the older one and of what that carried', async (journal, fixture) => {
+        await journal.append(entries('g', 1, 4));
+        await journal.checkpoint('g', chunksOf('first'), {
+          keepFrom: 2,
+          carry: [metadataRecord('g', 'one'), metadataRecord('g', 'two')],
+        });
+        await journal.checkpoint('g', chunksOf('second'), { keepFrom: 4, carry: [metadataRecord('g', 'three')] });
+        const reopened = await fixture.reopen();
+        assertEqual('the replayed records', await replayAll(reopened), ['g=second', 'g0:three', 'g4:g4']);
+        assertEqual('the entries read', formatRecords(await reopened.read('g', 1, 9)), ['g4:g4']);
+      }),
+    ),
     test('leaves other groups alone', async (journal, fixture) => {
       await journal.append([entry('g', 1), entry('h', 1), metadataRecord('h', 'vote')]);
       await journal.checkpoint('h', chunksOf('state of h'), { keepFrom: 1, carry: [metadataRecord('h', 'carried')] });
@@ -75,15 +82,18 @@ function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
       await reopened.append([entry('g', 8)]);
       assertEqual('the entries read', formatRecords(await reopened.read('g', 1, 9)), ['g8:g8']);
     }),
-    test('takes any next entry after keepFrom Infinity', async (journal, fixture) => {
-      await journal.append(entries('g', 1, 2));
-      await journal.checkpoint('g', chunksOf('state'), { keepFrom: Infinity, carry: [] });
-      assertEqual('the entries read', await journal.read('g', 1, 9), []);
-      const reopened = await fixture.reopen();
-      await reopened.append([entry('g', 500)]);
-      await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 502)]));
-      assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g=state', 'g500:g500']);
-    }),
+    described(
+      'After a checkpoint with `keepFrom: Infinity`, the next entry may have any index.',
+      test('takes any next entry after keepFrom Infinity', async (journal, fixture) => {
+        await journal.append(entries('g', 1, 2));
+        await journal.checkpoint('g', chunksOf('state'), { keepFrom: Infinity, carry: [] });
+        assertEqual('the entries read', await journal.read('g', 1, 9), []);
+        const reopened = await fixture.reopen();
+        await reopened.append([entry('g', 500)]);
+        await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 502)]));
+        assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g=state', 'g500:g500']);
+      }),
+    ),
     test('takes an entry with the index keepFrom when that is above the last one', async (journal, fixture) => {
       await journal.append(entries('g', 1, 2));
       await journal.checkpoint('g', chunksOf('state'), { keepFrom: 10, carry: [] });
@@ -92,16 +102,18 @@ function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
       await reopened.append([entry('g', 10)]);
       assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g=state', 'g10:g10']);
     }),
-    // The next valid index is remembered even after a checkpoint has compacted all entries.
-    test('still knows the last entry when a checkpoint has dropped it', async (journal, fixture) => {
-      await journal.append(entries('g', 1, 2));
-      await journal.checkpoint('g', chunksOf('state'), { keepFrom: 3, carry: [] });
-      const reopened = await fixture.reopen();
-      await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 4)]));
-      await reopened.append([entry('g', 3)]);
-      await reopened.append([entry('g', 2, 'below')]);
-      assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g=state', 'g2:below']);
-    }),
+    described(
+      'The next valid index is remembered even after a checkpoint has compacted all entries.',
+      test('still knows the last entry when a checkpoint has dropped it', async (journal, fixture) => {
+        await journal.append(entries('g', 1, 2));
+        await journal.checkpoint('g', chunksOf('state'), { keepFrom: 3, carry: [] });
+        const reopened = await fixture.reopen();
+        await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 4)]));
+        await reopened.append([entry('g', 3)]);
+        await reopened.append([entry('g', 2, 'below')]);
+        assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g=state', 'g2:below']);
+      }),
+    ),
     test('truncates among the entries that a checkpoint kept', async (journal, fixture) => {
       await journal.append(entries('g', 1, 6));
       await journal.checkpoint('g', chunksOf('state'), { keepFrom: 3, carry: [] });
@@ -159,74 +171,84 @@ function inProgressCases(test: JournalTest): ConformanceCase[] {
       await rejects('a gap', 'invalid-option', () => journal.append([entry('g', 5)]));
       assertEqual('the records replayed after reopening', await replayAll(await fixture.reopen()), expected);
     }),
-    // Entries that are overwritten during a checkpoint survive it, even if they are below `keepFrom`.
-    test('keeps a truncation below keepFrom that comes while a checkpoint is written', async (journal, fixture) => {
-      await journal.append(entries('g', 1, 5));
-      const gate = gatedChunks('state');
-      const done = journal.checkpoint('g', gate.chunks, { keepFrom: 4, carry: [] });
-      await journal.append([entry('g', 6)]);
-      await journal.append([entry('g', 2, 'new')]);
-      gate.open();
-      await done;
-      await journal.append([entry('g', 3, 'new')]);
-      assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g=state', 'g2:new', 'g3:new']);
-    }),
-    // A second concurrent checkpoint of the same group is rejected. Other groups are not blocked.
-    test('has one checkpoint of a group at a time, whatever other groups do', async (journal) => {
-      const gate = gatedChunks('state');
-      const done = journal.checkpoint('g', gate.chunks, KEEP_ALL);
-      const second = (): Promise<void> => journal.checkpoint('g', chunksOf('x'), KEEP_ALL);
-      await rejects('a second concurrent checkpoint', 'checkpoint-under-way', second);
-      await journal.checkpoint('other', chunksOf('x'), KEEP_ALL);
-      gate.open();
-      await done;
-      await journal.checkpoint('g', chunksOf('y'), KEEP_ALL);
-      assertEqual('the checkpoint', decodeText((await journal.readCheckpoint('g', 0, 9))?.data), 'y');
-    }),
+    described(
+      'Entries that are overwritten during a checkpoint survive it, even if they are below `keepFrom`.',
+      test('keeps a truncation below keepFrom that comes while a checkpoint is written', async (journal, fixture) => {
+        await journal.append(entries('g', 1, 5));
+        const gate = gatedChunks('state');
+        const done = journal.checkpoint('g', gate.chunks, { keepFrom: 4, carry: [] });
+        await journal.append([entry('g', 6)]);
+        await journal.append([entry('g', 2, 'new')]);
+        gate.open();
+        await done;
+        await journal.append([entry('g', 3, 'new')]);
+        assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g=state', 'g2:new', 'g3:new']);
+      }),
+    ),
+    described(
+      'A second concurrent checkpoint of the same group is rejected. Other groups are not blocked.',
+      test('has one checkpoint of a group at a time, whatever other groups do', async (journal) => {
+        const gate = gatedChunks('state');
+        const done = journal.checkpoint('g', gate.chunks, KEEP_ALL);
+        const second = (): Promise<void> => journal.checkpoint('g', chunksOf('x'), KEEP_ALL);
+        await rejects('a second concurrent checkpoint', 'checkpoint-under-way', second);
+        await journal.checkpoint('other', chunksOf('x'), KEEP_ALL);
+        gate.open();
+        await done;
+        await journal.checkpoint('g', chunksOf('y'), KEEP_ALL);
+        assertEqual('the checkpoint', decodeText((await journal.readCheckpoint('g', 0, 9))?.data), 'y');
+      }),
+    ),
   ];
 }
 
 function chunkCases(test: JournalTest): ConformanceCase[] {
   return [
-    // A checkpoint can be read in chunks, and a newer checkpoint has a higher `sequence`.
-    test('reads a checkpoint in pieces with a growing sequence', async (journal, fixture) => {
-      const state = Array.from({ length: 50_000 }, (_, i) => `${i},`).join('');
-      await journal.checkpoint('g', chunksOf('old'), KEEP_ALL);
-      const old = await journal.readCheckpoint('g', 0, 100);
-      const chunks = chunksOf(state.slice(0, 7), state.slice(7, 200_000), state.slice(200_000));
-      await journal.checkpoint('g', chunks, KEEP_ALL);
-      const reopened = await fixture.reopen();
-      let read = '';
-      for (let offset = 0; offset < state.length; offset = read.length) {
-        const chunk = await reopened.readCheckpoint('g', offset, 77_777);
-        assert(chunk !== null && chunk.data.length > 0, `a chunk at offset ${offset}`, chunk);
-        assertEqual('the chunk offset and checkpoint size', [chunk.offset, chunk.size], [offset, state.length]);
-        assert(chunk.sequence > old!.sequence, `a sequence above ${old!.sequence}`, chunk.sequence);
-        read += decodeText(chunk.data);
-      }
-      assert(read === state, 'the chunks read to add up to the state', read);
-      assert((await replayAll(reopened))[0] === `g=${state}`, 'the replayed chunks to add up to the state');
-    }),
-    // Reading past the end of a checkpoint returns an empty chunk.
-    test('gives an empty piece behind the end of a checkpoint', async (journal) => {
-      await journal.checkpoint('g', chunksOf('state'), KEEP_ALL);
-      for (const offset of [5, 99]) {
-        const chunk = await journal.readCheckpoint('g', offset, 9);
-        assertEqual('the checkpoint size and chunk length', [chunk?.size, chunk?.data.length], [5, 0]);
-      }
-      const last = await journal.readCheckpoint('g', 3, 9);
-      assertEqual('the last chunk', [last?.offset, decodeText(last?.data)], [3, 'te']);
-    }),
-    // A checkpoint's `sequence` keeps increasing after the journal is reopened.
-    test('gives sequences that grow across openings', async (journal, fixture) => {
-      let last = -1;
-      for (let current = journal, round = 0; round < 3; round++, current = await fixture.reopen()) {
-        await current.checkpoint('g', chunksOf(`state ${round}`), KEEP_ALL);
-        const chunk = await current.readCheckpoint('g', 0, 99);
-        assert(chunk !== null && chunk.sequence > last, `a sequence above ${last}`, chunk);
-        last = chunk.sequence;
-      }
-    }),
+    described(
+      'A checkpoint can be read in chunks, and a newer checkpoint has a higher `sequence`.',
+      test('reads a checkpoint in pieces with a growing sequence', async (journal, fixture) => {
+        const state = Array.from({ length: 50_000 }, (_, i) => `${i},`).join('');
+        await journal.checkpoint('g', chunksOf('old'), KEEP_ALL);
+        const old = await journal.readCheckpoint('g', 0, 100);
+        const chunks = chunksOf(state.slice(0, 7), state.slice(7, 200_000), state.slice(200_000));
+        await journal.checkpoint('g', chunks, KEEP_ALL);
+        const reopened = await fixture.reopen();
+        let read = '';
+        for (let offset = 0; offset < state.length; offset = read.length) {
+          const chunk = await reopened.readCheckpoint('g', offset, 77_777);
+          assert(chunk !== null && chunk.data.length > 0, `a chunk at offset ${offset}`, chunk);
+          assertEqual('the chunk offset and checkpoint size', [chunk.offset, chunk.size], [offset, state.length]);
+          assert(chunk.sequence > old!.sequence, `a sequence above ${old!.sequence}`, chunk.sequence);
+          read += decodeText(chunk.data);
+        }
+        assert(read === state, 'the chunks read to add up to the state', read);
+        assert((await replayAll(reopened))[0] === `g=${state}`, 'the replayed chunks to add up to the state');
+      }),
+    ),
+    described(
+      'Reading past the end of a checkpoint returns an empty chunk.',
+      test('gives an empty piece behind the end of a checkpoint', async (journal) => {
+        await journal.checkpoint('g', chunksOf('state'), KEEP_ALL);
+        for (const offset of [5, 99]) {
+          const chunk = await journal.readCheckpoint('g', offset, 9);
+          assertEqual('the checkpoint size and chunk length', [chunk?.size, chunk?.data.length], [5, 0]);
+        }
+        const last = await journal.readCheckpoint('g', 3, 9);
+        assertEqual('the last chunk', [last?.offset, decodeText(last?.data)], [3, 'te']);
+      }),
+    ),
+    described(
+      "A checkpoint's `sequence` keeps increasing after the journal is reopened.",
+      test('gives sequences that grow across openings', async (journal, fixture) => {
+        let last = -1;
+        for (let current = journal, round = 0; round < 3; round++, current = await fixture.reopen()) {
+          await current.checkpoint('g', chunksOf(`state ${round}`), KEEP_ALL);
+          const chunk = await current.readCheckpoint('g', 0, 99);
+          assert(chunk !== null && chunk.sequence > last, `a sequence above ${last}`, chunk);
+          last = chunk.sequence;
+        }
+      }),
+    ),
     test('takes an empty checkpoint', async (journal, fixture) => {
       await journal.checkpoint('g', chunksOf(), KEEP_ALL);
       const reopened = await fixture.reopen();

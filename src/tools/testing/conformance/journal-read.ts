@@ -1,5 +1,5 @@
 import type { Journal, ReplayItem, ReplayOptions } from '../../../base/core/journal.js';
-import { rejects, assertEqual, type ConformanceCase } from './case.js';
+import { rejects, assertEqual, described, type ConformanceCase } from './case.js';
 import {
   entries,
   entry,
@@ -45,11 +45,13 @@ function rangeCases(test: JournalTest): ConformanceCase[] {
         [1, 1, 1, 2, 2, 3, 3],
       );
     }),
-    // `maxBytes` defaults to 1 MiB.
-    test('reads a megabyte at a time when it is not told otherwise', async (journal) => {
-      for (let index = 1; index <= 5; index++) await journal.append([entry('g', index, 'x'.repeat(300_000))]);
-      assertEqual('the number of entries of 300,000 bytes', (await journal.read('g', 1, 5)).length, 3);
-    }),
+    described(
+      '`maxBytes` defaults to 1 MiB.',
+      test('reads a megabyte at a time when it is not told otherwise', async (journal) => {
+        for (let index = 1; index <= 5; index++) await journal.append([entry('g', index, 'x'.repeat(300_000))]);
+        assertEqual('the number of entries of 300,000 bytes', (await journal.read('g', 1, 5)).length, 3);
+      }),
+    ),
     test('reads no records with index 0', async (journal) => {
       await journal.append([metadataRecord('g', 'vote'), entry('g', 1), metadataRecord('g', 'other vote')]);
       assertEqual('the entries read', formatRecords(await journal.read('g', 0, 9)), ['g1:g1']);
@@ -78,43 +80,49 @@ function rangeCases(test: JournalTest): ConformanceCase[] {
 
 function edgeCases(test: JournalTest): ConformanceCase[] {
   return [
-    // Reads work while an append is in flight.
-    test('reads on while appends are under way', async (journal) => {
-      await journal.append(entries('g', 1, 3));
-      const appended = journal.append(entries('g', 4, 200));
-      assertEqual(
-        'the entries read during the append',
-        formatRecords(await journal.read('g', 1, 3)),
-        formatRecords(entries('g', 1, 3)),
-      );
-      await appended;
-      assertEqual(
-        'the entries read after the append',
-        formatRecords(await journal.read('g', 199, 201)),
-        formatRecords(entries('g', 199, 200)),
-      );
-    }),
-    // Records that `read` has returned do not change when their entries are overwritten.
-    test('leaves what it read as it was when entries are replaced', async (journal) => {
-      await journal.append(entries('g', 1, 3));
-      const read = await journal.read('g', 1, 3);
-      await journal.append([entry('g', 1, 'new')]);
-      await journal.checkpoint('g', chunksOf('state'), { keepFrom: Infinity, carry: [] });
-      assertEqual('the entries read before the replacement', formatRecords(read), formatRecords(entries('g', 1, 3)));
-    }),
-    // Invalid ranges, offsets and sizes are rejected.
-    test('refuses to read what is no range', async (journal) => {
-      await journal.append([entry('g', 1)]);
-      const invalidReads = [
-        () => journal.read('g', -1, 1),
-        () => journal.read('g', NaN, 1),
-        () => journal.read('g', 1, NaN),
-      ];
-      for (const call of invalidReads) await rejects('an invalid range', 'invalid-option', call);
-      await rejects('maxBytes below 0', 'invalid-option', () => journal.read('g', 1, 1, { maxBytes: -1 }));
-      await rejects('an offset below 0', 'invalid-option', () => journal.readCheckpoint('g', -1, 1));
-      await rejects('a chunk length of 0', 'invalid-option', () => journal.readCheckpoint('g', 0, 0));
-    }),
+    described(
+      'Reads work while an append is in flight.',
+      test('reads on while appends are under way', async (journal) => {
+        await journal.append(entries('g', 1, 3));
+        const appended = journal.append(entries('g', 4, 200));
+        assertEqual(
+          'the entries read during the append',
+          formatRecords(await journal.read('g', 1, 3)),
+          formatRecords(entries('g', 1, 3)),
+        );
+        await appended;
+        assertEqual(
+          'the entries read after the append',
+          formatRecords(await journal.read('g', 199, 201)),
+          formatRecords(entries('g', 199, 200)),
+        );
+      }),
+    ),
+    described(
+      'Records that `read` has returned do not change when their entries are overwritten.',
+      test('leaves what it read as it was when entries are replaced', async (journal) => {
+        await journal.append(entries('g', 1, 3));
+        const read = await journal.read('g', 1, 3);
+        await journal.append([entry('g', 1, 'new')]);
+        await journal.checkpoint('g', chunksOf('state'), { keepFrom: Infinity, carry: [] });
+        assertEqual('the entries read before the replacement', formatRecords(read), formatRecords(entries('g', 1, 3)));
+      }),
+    ),
+    described(
+      'Invalid ranges, offsets and sizes are rejected.',
+      test('refuses to read what is no range', async (journal) => {
+        await journal.append([entry('g', 1)]);
+        const invalidReads = [
+          () => journal.read('g', -1, 1),
+          () => journal.read('g', NaN, 1),
+          () => journal.read('g', 1, NaN),
+        ];
+        for (const call of invalidReads) await rejects('an invalid range', 'invalid-option', call);
+        await rejects('maxBytes below 0', 'invalid-option', () => journal.read('g', 1, 1, { maxBytes: -1 }));
+        await rejects('an offset below 0', 'invalid-option', () => journal.readCheckpoint('g', -1, 1));
+        await rejects('a chunk length of 0', 'invalid-option', () => journal.readCheckpoint('g', 0, 0));
+      }),
+    ),
     test('stops when its signal aborts', async (journal) => {
       await journal.append(entries('g', 1, 2));
       const reason = new Error('enough');
@@ -131,12 +139,15 @@ function edgeCases(test: JournalTest): ConformanceCase[] {
 
 function replayCases(test: JournalTest): ConformanceCase[] {
   return [
-    test('is not hindered by a replay that is left early', async (journal, fixture) => {
-      await journal.append(entries('g', 1, 2));
-      for await (const _ of journal.replay()) break;
-      await journal.append([entry('g', 3)]);
-      assertEqual('the number of records', (await replayAll(await fixture.reopen())).length, 3);
-    }),
+    described(
+      'The journal stays usable after the caller breaks out of a replay.',
+      test('is not hindered by a replay that is left early', async (journal, fixture) => {
+        await journal.append(entries('g', 1, 2));
+        for await (const _ of journal.replay()) break;
+        await journal.append([entry('g', 3)]);
+        assertEqual('the number of records', (await replayAll(await fixture.reopen())).length, 3);
+      }),
+    ),
     test('replays what was there when the replay began', (journal) => replaysSnapshot(journal, {})),
     test('replays one group as it was when the replay began', (journal) => replaysSnapshot(journal, { group: 'g' })),
     test('replays several times at once', async (journal) => {
@@ -145,23 +156,32 @@ function replayCases(test: JournalTest): ConformanceCase[] {
       for (const items of all)
         assertEqual('the replayed records', items, [...formatRecords(entries('g', 1, 50)), 'h0:vote']);
     }),
-    // A replay continues even if the caller does not consume a checkpoint's chunks.
-    test('replays on when the chunks of a checkpoint are not taken', async (journal, fixture) => {
-      await journal.append([entry('g', 1), entry('h', 1)]);
-      await journal.checkpoint('g', chunksOf('x'.repeat(300_000)), {
-        keepFrom: 1,
-        carry: [metadataRecord('g', 'carried')],
-      });
-      const items: string[] = [];
-      for await (const item of (await fixture.reopen()).replay()) {
-        items.push(item.type === 'checkpoint' ? `${item.group}=?` : (formatRecords([item.record])[0] ?? ''));
-      }
-      assertEqual('the replayed records', items, ['g=?', 'g0:carried', 'g1:g1', 'h1:h1']);
-    }),
-    // Replaying one group yields the same items for that group as a full replay.
-    test('replays one group as it does among all', replaysOneGroup),
-    // A group is replayed in this order: its checkpoint, the checkpoint's `carry` records, its other records.
-    test('replays the checkpoint of each group, then what it carried, before the records of the group', replaysGroups),
+    described(
+      "A replay continues even if the caller does not consume a checkpoint's chunks.",
+      test('replays on when the chunks of a checkpoint are not taken', async (journal, fixture) => {
+        await journal.append([entry('g', 1), entry('h', 1)]);
+        await journal.checkpoint('g', chunksOf('x'.repeat(300_000)), {
+          keepFrom: 1,
+          carry: [metadataRecord('g', 'carried')],
+        });
+        const items: string[] = [];
+        for await (const item of (await fixture.reopen()).replay()) {
+          items.push(item.type === 'checkpoint' ? `${item.group}=?` : (formatRecords([item.record])[0] ?? ''));
+        }
+        assertEqual('the replayed records', items, ['g=?', 'g0:carried', 'g1:g1', 'h1:h1']);
+      }),
+    ),
+    described(
+      'Replaying one group yields the same items for that group as a full replay.',
+      test('replays one group as it does among all', replaysOneGroup),
+    ),
+    described(
+      "A group is replayed in this order: its checkpoint, the checkpoint's `carry` records, its other records.",
+      test(
+        'replays the checkpoint of each group, then what it carried, before the records of the group',
+        replaysGroups,
+      ),
+    ),
   ];
 }
 

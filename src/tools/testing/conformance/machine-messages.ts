@@ -47,8 +47,8 @@ export function parsingCases<Message, Command, Output, Write, State>(
   });
   return [
     {
-      // `parseMessage` returns `undefined` for values that are not messages.
       name: 'drops what is no message',
+      description: '`parseMessage` returns `undefined` for values that are not messages.',
       async run() {
         const garbage = [
           ...messageValues(Number.POSITIVE_INFINITY),

@@ -4,7 +4,7 @@
  */
 import { checkNumber } from '../../../base/core/options.js';
 import { findDifference } from '../compare.js';
-import { ConformanceError, assert, assertEqual, type ConformanceCase } from './case.js';
+import { ConformanceError, assert, assertEqual, described, type ConformanceCase } from './case.js';
 import { parsingCases } from './machine-messages.js';
 import { recordRun, takeAll, type MachineSetup, type RecordedRun, type RecordedStep } from './machine-run.js';
 import { checkPlain, freezeDeep } from './plain.js';
@@ -49,22 +49,34 @@ export function machineCases<Message, Command, Output, Write, State>(
     },
   });
   return [
-    // A new machine asks for an immediate `wake`, and sets its first deadline during that wake.
-    eachRun('wants its first wake at once, and arms its timers then', checkFirstWake),
+    described(
+      'A new machine asks for an immediate `wake`, and sets its first deadline during that wake.',
+      eachRun('wants its first wake at once, and arms its timers then', checkFirstWake),
+    ),
     eachRun('returns NOTHING exactly when there is nothing to do', takesUntilNothing),
-    eachRun('does the same for the same inputs', isDeterministic),
+    described('The machine is deterministic.', eachRun('does the same for the same inputs', isDeterministic)),
     eachRun('changes nothing about its inputs', checkInputsUnchanged),
-    // The machine never mutates effects that it has returned.
-    eachRun('never touches again what it gave away', keepsEffectsIntact),
-    // A machine resumed from a copy of the state behaves like the original.
-    eachRun('goes on alike from a copy of its state, at every step', resumesFromCopies),
+    described(
+      'The machine never mutates effects that it has returned.',
+      eachRun('never touches again what it gave away', keepsEffectsIntact),
+    ),
+    described(
+      'A machine resumed from a copy of the state behaves like the original.',
+      eachRun('goes on alike from a copy of its state, at every step', resumesFromCopies),
+    ),
     eachRun('has plain data for a state', checkPlainState),
-    // Reading `wakeAt` or `state()` has no side effects.
-    eachRun('changes nothing when it is looked at', hasPureGetters),
-    // An effect never waits for a write that the machine has not issued.
-    eachRun('lets effects wait for writes that it has made only', waitsForWrites),
-    // Repeated wakes move `wakeAt` forward, so the host does not spin.
-    eachRun('comes to rest when it is woken', advancesWakeAt),
+    described(
+      'Reading `wakeAt` or `state()` has no side effects.',
+      eachRun('changes nothing when it is looked at', hasPureGetters),
+    ),
+    described(
+      'An effect never waits for a write that the machine has not issued.',
+      eachRun('lets effects wait for writes that it has made only', waitsForWrites),
+    ),
+    described(
+      'Repeated wakes move `wakeAt` forward, so the host does not spin.',
+      eachRun('comes to rest when it is woken', advancesWakeAt),
+    ),
     ...(supports.earlyWakesIdle ? [eachRun('does nothing at a wake that comes too early', checkEarlyWakes)] : []),
     eachRun('sends plain data only', checkPlainMessages),
     ...(setup.parseMessage === undefined ? [] : parsingCases(setup, runs)),

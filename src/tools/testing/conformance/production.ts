@@ -3,7 +3,7 @@
  * for one case, and returns a handle to them (a "place").
  */
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { runWithTimeout, type ConformanceCase } from './case.js';
+import { described, runWithTimeout, type ConformanceCase } from './case.js';
 import { checkDisruption, type DisruptedPlace } from './production-disruptions.js';
 import { checkHandoverCost, checkRenewalUnderLoad, checkTaskCost, type CountedPlace } from './production-load.js';
 import { runsRecipes } from './production-recipes.js';
@@ -99,8 +99,9 @@ export function productionCases(setup: ProductionSetup): readonly ConformanceCas
         checkDisruption(fixture, storage, { losesData: key === 'lostData' }),
       ),
     ),
-    // The recipes work with only the documented permissions.
-    ...test('runs locks, watches, ids and tasks with the least rights', leastRights, runsRecipes),
+    ...test('runs locks, watches, ids and tasks with the least rights', leastRights, runsRecipes).map((testCase) =>
+      described('Locks, watches, ids and tasks work with only the documented permissions.', testCase),
+    ),
     ...test('runs locks, watches, ids and tasks under the settings of an operator', operatorSettings, runsRecipes),
     ...test('hands a lock over at the same cost when ten times as many wait', load, (fixture, storage) =>
       checkHandoverCost(fixture, storage, waiters),

@@ -1,5 +1,5 @@
 import { systemClock } from '../../../base/core/system.js';
-import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.js';
 import type { StoreTest } from './store-fixture.js';
 
 /**
@@ -44,19 +44,25 @@ function closeCases(test: StoreTest): ConformanceCase[] {
 
 function expiryCases(test: StoreTest): ConformanceCase[] {
   return [
-    // A session that is not renewed expires, but not before its TTL.
-    test('ends the session of an owner that is silent, and not before its time', async (store, fixture) => {
-      const { ttlMs, maxExpiryDelayMs } = fixture;
-      const nonRenewing = await fixture.openNonRenewing();
-      const openedAt = systemClock.now();
-      const session = await nonRenewing.openSession({ ttlMs });
-      await nonRenewing.put('mine', '1', { session });
-      const watcher = await fixture.watch(store, 'mine');
-      await watcher.until(() => watcher.state.size === 0, 'the key of an unrenewed session to expire');
-      const livedMs = systemClock.now() - openedAt;
-      assert(livedMs >= ttlMs * 0.99, `the session to live for ${ttlMs} ms`, livedMs);
-      assert(livedMs <= ttlMs + maxExpiryDelayMs, `the session to end within ${ttlMs + maxExpiryDelayMs} ms`, livedMs);
-    }),
+    described(
+      'A session that is not renewed expires, but not before its TTL.',
+      test('ends the session of an owner that is silent, and not before its time', async (store, fixture) => {
+        const { ttlMs, maxExpiryDelayMs } = fixture;
+        const nonRenewing = await fixture.openNonRenewing();
+        const openedAt = systemClock.now();
+        const session = await nonRenewing.openSession({ ttlMs });
+        await nonRenewing.put('mine', '1', { session });
+        const watcher = await fixture.watch(store, 'mine');
+        await watcher.until(() => watcher.state.size === 0, 'the key of an unrenewed session to expire');
+        const livedMs = systemClock.now() - openedAt;
+        assert(livedMs >= ttlMs * 0.99, `the session to live for ${ttlMs} ms`, livedMs);
+        assert(
+          livedMs <= ttlMs + maxExpiryDelayMs,
+          `the session to end within ${ttlMs + maxExpiryDelayMs} ms`,
+          livedMs,
+        );
+      }),
+    ),
     test('keeps the session of an owner that is alive', async (store, fixture) => {
       const { ttlMs, maxExpiryDelayMs } = fixture;
       const nonRenewing = await fixture.openNonRenewing();

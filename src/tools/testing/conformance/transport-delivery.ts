@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Transport } from '../../../base/core/transport.js';
-import { ConformanceError, assert, assertEqual, throws, type ConformanceCase } from './case.js';
+import { ConformanceError, assert, assertEqual, throws, described, type ConformanceCase } from './case.js';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
 import { UNENCODABLE_VALUES, messageValues } from './values.js';
 import type { ChannelRecorder } from './channel-recorder.js';
@@ -25,10 +25,14 @@ export function deliveryCases(test: TransportTest, supports: TransportSupports):
     test('carries every kind of value', deliversEveryValueType),
     test('never calls a listener inside send or listen', neverReenters),
     test('keeps channels apart', isolatesChannels),
-    // Received bytes are not overwritten by later messages.
-    test('keeps bytes that have arrived as they are while others arrive', keepsReceivedBytes),
-    // `channel(name)` always returns the same object, whose `supports` describes the transport.
-    test('has one channel of a name, which says what it supports', reusesChannels),
+    described(
+      'Received bytes are not overwritten by later messages.',
+      test('keeps bytes that have arrived as they are while others arrive', keepsReceivedBytes),
+    ),
+    described(
+      '`channel(name)` always returns the same object, whose `supports` describes the transport.',
+      test('has one channel of a name, which says what it supports', reusesChannels),
+    ),
     ...(supports.ordered ? [test('keeps the order of thousands of messages', keepsOrder)] : []),
     ...(supports.loss ? [] : [test('loses none of the messages that it took', losesNoMessages)]),
     ...(supports.copies ? [test('hands out copies of what was sent', deliversCopies)] : []),

@@ -1,4 +1,4 @@
-import { assert, assertEqual, type ConformanceCase } from './case.js';
+import { assert, assertEqual, described, type ConformanceCase } from './case.js';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
 
 /**
@@ -9,15 +9,24 @@ export function lifetimeCases(test: TransportTest, supports: TransportSupports):
   return [
     test('closes more than once, and by await using', closesTwice),
     test('sends and delivers nothing once it is closed', isSilentAfterClose),
-    // `setAddress(id, null)` removes an address, and is harmless for an unknown peer.
-    test('forgets an address when told null, whether it knew one or not', forgetsAddresses),
+    described(
+      '`setAddress(id, null)` removes an address, and is harmless for an unknown peer.',
+      test('forgets an address when told null, whether it knew one or not', forgetsAddresses),
+    ),
     ...(supports.notices
       ? [
-          test('tells listeners of peers that come and go', reportsPeerChanges),
-          // A new listener gets an `up` event for each peer that is already connected.
-          test('tells those who listen late of the peers that are there', notifiesLateListeners),
-          // A listener that stops at once gets none of its pending peer events.
-          test('tells nothing to who stopped listening before it was told', skipsStoppedListeners),
+          described(
+            'Listeners get an event when a peer connects or disconnects.',
+            test('tells listeners of peers that come and go', reportsPeerChanges),
+          ),
+          described(
+            'A new listener gets an `up` event for each peer that is already connected.',
+            test('tells those who listen late of the peers that are there', notifiesLateListeners),
+          ),
+          described(
+            'A listener that stops at once gets none of its pending peer events.',
+            test('tells nothing to who stopped listening before it was told', skipsStoppedListeners),
+          ),
           test('tells its own listeners that peers are gone when it closes', reportsPeersDownOnClose),
           test('returns false for a peer that has gone', refusesDisconnectedPeers),
         ]

@@ -3,7 +3,7 @@
  * node `b`.
  */
 import { trySend, type PeerStatus, type Transport } from '../../../base/core/transport.js';
-import { assert, assertEqual, throws, type ConformanceCase } from './case.js';
+import { assert, assertEqual, throws, described, type ConformanceCase } from './case.js';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
 
 const QUEUED_MESSAGE_BYTES = 64 * 1024;
@@ -16,17 +16,28 @@ const MAX_OVERHEAD_BYTES = 64;
 
 export function limitCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
   return [
-    // A channel allows one listener at a time.
-    test('has one listener a channel, and another one when that has stopped', allowsOneListener),
-    test('drops what nobody listens to, and counts it', dropsWithoutListener),
-    test('returns false for peers that nobody knows, and never throws', refusesUnknownPeers),
-    // Messages up to `supports.maxBytes` arrive. Larger ones are dropped and counted.
-    test('carries a message as large as it says, and drops and counts a larger one', dropsOversized),
-    // The optional methods `trySend` and `maxBytesTo` report the reason for a drop, and the size limit.
-    test('says why it drops a message, and how large one may be, where it says so at all', reportsDropReasons),
+    described(
+      'A channel allows one listener at a time.',
+      test('has one listener a channel, and another one when that has stopped', allowsOneListener),
+    ),
+    described(
+      'A message on a channel without a listener is dropped and counted.',
+      test('drops what nobody listens to, and counts it', dropsWithoutListener),
+    ),
+    described(
+      '`send` returns `false` for an unknown peer, and never throws.',
+      test('returns false for peers that nobody knows, and never throws', refusesUnknownPeers),
+    ),
+    described(
+      'Messages up to `supports.maxBytes` arrive. Larger ones are dropped and counted.',
+      test('carries a message as large as it says, and drops and counts a larger one', dropsOversized),
+    ),
+    described(
+      'The optional methods `trySend` and `maxBytesTo` report the reason for a drop, and the size limit.',
+      test('says why it drops a message, and how large one may be, where it says so at all', reportsDropReasons),
+    ),
     test('counts messages by peer', countsByPeer),
-    // `setAddress` rejects an invalid node id.
-    test('refuses what is no node id', rejectsInvalidIds),
+    described('`setAddress` rejects an invalid node id.', test('refuses what is no node id', rejectsInvalidIds)),
     ...(supports.queuedMessages === null
       ? []
       : [test('bounds the queue of a peer, and counts what it drops', boundsQueue)]),

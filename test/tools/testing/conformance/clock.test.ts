@@ -16,6 +16,11 @@ describe('a virtual clock', () => {
   runCases(clockCases(virtual, { orderedTies: true, earlyMs: 0, soon: true }));
 });
 
+it('a case with an unclear name keeps that name, and has a description', () => {
+  const cases = clockCases(virtual, { orderedTies: true, earlyMs: 0, soon: true });
+  expect(cases.find(({ name }) => name === 'never goes back')?.description).toBe('`now()` is monotonic.');
+});
+
 /** Faulty clocks, each with the name of the conformance case that must detect it. */
 const faults: readonly {
   readonly name: string;

@@ -5,9 +5,19 @@ import type { StreamEngine } from '../../../../services/stream/engine.js';
 import { skippableCase, skipUnless, type ConformanceCase } from '../case.js';
 import { StreamFixture, type StreamTest } from './fixture.js';
 import { groupCases } from './groups.js';
-import { byteCases, optionalCases, raceCases, recordCases, retentionCases, sizeCases, streamCases } from './log.js';
+import {
+  byteCases,
+  offsetAndIdCases,
+  optionalCases,
+  raceCases,
+  readCases,
+  recordCases,
+  retentionCases,
+  sizeCases,
+  streamCases,
+} from './log.js';
 import { partitionCases, removalCases } from './partitions.js';
-import { keyCases, versionCases } from './versions.js';
+import { keyCases, repeatedAppendCases, versionCases } from './versions.js';
 
 /** The storage that all engines of one case share. It may hold other streams. */
 export interface StreamEnginePlace {
@@ -61,13 +71,16 @@ export function streamEngineCases(setup: StreamEngineSetup): readonly Conformanc
     });
   const caseGroups = [
     recordCases,
+    readCases,
     byteCases,
     sizeCases,
+    offsetAndIdCases,
     optionalCases,
     raceCases,
     retentionCases,
     streamCases,
     versionCases,
+    repeatedAppendCases,
     keyCases,
     groupCases,
     partitionCases,

@@ -5,7 +5,7 @@
  */
 import { sleepInBackground } from '../../../../base/waiting/index.js';
 import type { Assignment, StreamEngine, StreamInfo } from '../../../../services/stream/engine.js';
-import { assert, rejects, assertEqual, type ConformanceCase } from '../case.js';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from '../case.js';
 import type { StreamFixture, StreamTest } from './fixture.js';
 
 /** Test members of a consumer group, each of which holds its partitions and does nothing else. */
@@ -89,102 +89,114 @@ export function groupCases(baseTest: StreamTest): ConformanceCase[] {
  */
 function sharingCases(test: GroupTest): ConformanceCase[] {
   return [
-    test('members share the partitions, and the next owner goes on at the last commit', async (members, offsets) => {
-      const { fixture, stream, assignments } = members;
-      await members.join('one', fixture.engine);
-      await members.untilOwnedBy('one');
-      const first = assignments.get(0)!;
-      assertEqual('the offset of a new group', first.offset, null);
-      await first.commit(offsets[1]!, true);
-      await members.join('two', fixture.other);
-      await members.untilOwnedBy('one', 'two');
-      await members.leave('one');
-      await members.untilOwnedBy('two');
-      assertEqual(
-        'offset and isCopy for the next owner',
-        [assignments.get(0)!.offset, assignments.get(0)!.isCopy],
-        [offsets[1], true],
-      );
-      assert(first.signal.aborted, 'the signal of the first owner to have aborted');
-      assert(
-        await first.commit(offsets[2]!).then(
-          () => false,
-          () => true,
-        ),
-        'the commit of a former owner to be refused',
-      );
-      const { partitions, members: ids } = await fixture.other.groups.get(stream, 'g');
-      assertEqual(
-        'the group',
-        [ids, partitions[0], partitions[1]!.offset],
-        [['two'], { offset: offsets[1], owner: 'two' }, null],
-      );
-      assertEqual('the groups', await fixture.other.groups.list(stream), ['g']);
-      assertEqual('another group', (await fixture.other.groups.get(stream, 'g2')).partitions[0], {
-        offset: null,
-        owner: null,
-      });
-    }),
+    described(
+      'The members of a group share the partitions, and a new owner resumes at the committed offset.',
+      test('members share the partitions, and the next owner goes on at the last commit', async (members, offsets) => {
+        const { fixture, stream, assignments } = members;
+        await members.join('one', fixture.engine);
+        await members.untilOwnedBy('one');
+        const first = assignments.get(0)!;
+        assertEqual('the offset of a new group', first.offset, null);
+        await first.commit(offsets[1]!, true);
+        await members.join('two', fixture.other);
+        await members.untilOwnedBy('one', 'two');
+        await members.leave('one');
+        await members.untilOwnedBy('two');
+        assertEqual(
+          'offset and isCopy for the next owner',
+          [assignments.get(0)!.offset, assignments.get(0)!.isCopy],
+          [offsets[1], true],
+        );
+        assert(first.signal.aborted, 'the signal of the first owner to have aborted');
+        assert(
+          await first.commit(offsets[2]!).then(
+            () => false,
+            () => true,
+          ),
+          'the commit of a former owner to be refused',
+        );
+        const { partitions, members: ids } = await fixture.other.groups.get(stream, 'g');
+        assertEqual(
+          'the group',
+          [ids, partitions[0], partitions[1]!.offset],
+          [['two'], { offset: offsets[1], owner: 'two' }, null],
+        );
+        assertEqual('the groups', await fixture.other.groups.list(stream), ['g']);
+        assertEqual('another group', (await fixture.other.groups.get(stream, 'g2')).partitions[0], {
+          offset: null,
+          owner: null,
+        });
+      }),
+    ),
   ];
 }
 
 function operatorCases(test: GroupTest): ConformanceCase[] {
   return [
-    test('a paused group holds no partition, and goes on where a seek says', async (members, offsets) => {
-      const { fixture, stream, assignments } = members;
-      const { groups } = fixture.engine;
-      await members.join('one', fixture.engine);
-      await members.untilOwnedBy('one');
-      await assignments.get(0)!.commit(offsets[2]!);
-      await groups.setPaused(stream, 'g', true);
-      await fixture.until('all partitions to be released', () => assignments.size === 0);
-      await groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
-      const { isPaused, partitions } = await groups.get(stream, 'g');
-      assertEqual('the paused group', [isPaused, partitions[0]!.offset, assignments.size], [true, offsets[1], 0]);
-      await groups.setPaused(stream, 'g', false);
-      await members.untilOwnedBy('one');
-      assertEqual(
-        'offset and seek',
-        [assignments.get(0)!.offset, assignments.get(0)!.seek?.offset],
-        [offsets[1], offsets[1]],
-      );
-    }),
-    // The committed offset survives a pause and resume, and a member that joins briefly (a canary).
-    test('a pause and a canary that are undone leave the position as it was', async (members, offsets) => {
-      const { fixture, stream, assignments } = members;
-      await members.join('one', fixture.engine);
-      await members.untilOwnedBy('one');
-      await assignments.get(0)!.commit(offsets[1]!);
-      await fixture.engine.groups.setPaused(stream, 'g', true);
-      await fixture.until('all partitions to be released', () => assignments.size === 0);
-      await fixture.engine.groups.setPaused(stream, 'g', false);
-      await members.untilOwnedBy('one');
-      assertEqual('the offset after the pause', assignments.get(0)!.offset, offsets[1]);
-      await members.join('two', fixture.other);
-      await members.untilOwnedBy('one', 'two');
-      await members.leave('two');
-      await members.untilOwnedBy('one');
-      assertEqual('the offset after the canary', assignments.get(0)!.offset, offsets[1]);
-    }),
-    // A seek restarts an assigned partition at the new offset, and a late commit does not overwrite that offset.
-    test('a seek begins a running partition again, and a late commit does not undo it', async (members, offsets) => {
-      const { fixture, stream, assignments } = members;
-      await members.join('one', fixture.engine);
-      await members.untilOwnedBy('one');
-      const before = assignments.get(0)!;
-      await fixture.engine.groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
-      await before.commit(offsets[2]!).catch(() => null); // the commit may be refused
-      await fixture.until('a new assignment', () => (assignments.get(0) ?? before) !== before);
-      assertEqual('the offset after the seek', assignments.get(0)!.offset, offsets[1]);
-      if (!fixture.engine.caps.administers) return;
-      await rejects('the removal of a group with members', 'conflict', () => fixture.other.groups.remove(stream, 'g'));
-      await members.leave('one');
-      await fixture.other.groups.remove(stream, 'g');
-      assertEqual('a removed group', (await fixture.other.groups.get(stream, 'g')).partitions[0], {
-        offset: null,
-        owner: null,
-      });
-      assertEqual('the groups', await fixture.other.groups.list(stream), []);
-    }),
+    described(
+      'A paused group owns no partition, and resumes at the offset of a seek.',
+      test('a paused group holds no partition, and goes on where a seek says', async (members, offsets) => {
+        const { fixture, stream, assignments } = members;
+        const { groups } = fixture.engine;
+        await members.join('one', fixture.engine);
+        await members.untilOwnedBy('one');
+        await assignments.get(0)!.commit(offsets[2]!);
+        await groups.setPaused(stream, 'g', true);
+        await fixture.until('all partitions to be released', () => assignments.size === 0);
+        await groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
+        const { isPaused, partitions } = await groups.get(stream, 'g');
+        assertEqual('the paused group', [isPaused, partitions[0]!.offset, assignments.size], [true, offsets[1], 0]);
+        await groups.setPaused(stream, 'g', false);
+        await members.untilOwnedBy('one');
+        assertEqual(
+          'offset and seek',
+          [assignments.get(0)!.offset, assignments.get(0)!.seek?.offset],
+          [offsets[1], offsets[1]],
+        );
+      }),
+    ),
+    described(
+      'The committed offset survives a pause and resume, and a member that joins briefly (a canary).',
+      test('a pause and a canary that are undone leave the position as it was', async (members, offsets) => {
+        const { fixture, stream, assignments } = members;
+        await members.join('one', fixture.engine);
+        await members.untilOwnedBy('one');
+        await assignments.get(0)!.commit(offsets[1]!);
+        await fixture.engine.groups.setPaused(stream, 'g', true);
+        await fixture.until('all partitions to be released', () => assignments.size === 0);
+        await fixture.engine.groups.setPaused(stream, 'g', false);
+        await members.untilOwnedBy('one');
+        assertEqual('the offset after the pause', assignments.get(0)!.offset, offsets[1]);
+        await members.join('two', fixture.other);
+        await members.untilOwnedBy('one', 'two');
+        await members.leave('two');
+        await members.untilOwnedBy('one');
+        assertEqual('the offset after the canary', assignments.get(0)!.offset, offsets[1]);
+      }),
+    ),
+    described(
+      'A seek restarts an assigned partition at the new offset, and a late commit does not overwrite that offset.',
+      test('a seek begins a running partition again, and a late commit does not undo it', async (members, offsets) => {
+        const { fixture, stream, assignments } = members;
+        await members.join('one', fixture.engine);
+        await members.untilOwnedBy('one');
+        const before = assignments.get(0)!;
+        await fixture.engine.groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
+        await before.commit(offsets[2]!).catch(() => null); // the commit may be refused
+        await fixture.until('a new assignment', () => (assignments.get(0) ?? before) !== before);
+        assertEqual('the offset after the seek', assignments.get(0)!.offset, offsets[1]);
+        if (!fixture.engine.caps.administers) return;
+        await rejects('the removal of a group with members', 'conflict', () =>
+          fixture.other.groups.remove(stream, 'g'),
+        );
+        await members.leave('one');
+        await fixture.other.groups.remove(stream, 'g');
+        assertEqual('a removed group', (await fixture.other.groups.get(stream, 'g')).partitions[0], {
+          offset: null,
+          owner: null,
+        });
+        assertEqual('the groups', await fixture.other.groups.list(stream), []);
+      }),
+    ),
   ];
 }

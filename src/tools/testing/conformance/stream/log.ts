@@ -4,7 +4,7 @@
  * manages retention and deletion, and `wakes` that it notifies other engines of appends.
  */
 import { MAX_PAGE_BYTES, recordBytes, type StreamInfo } from '../../../../services/stream/engine.js';
-import { assert, rejects, assertEqual, skipUnless, type ConformanceCase } from '../case.js';
+import { assert, rejects, assertEqual, skipUnless, described, type ConformanceCase } from '../case.js';
 import { dataOfSize, idsOf, numberedIds, createRecords, type StreamFixture, type StreamTest } from './fixture.js';
 
 /** Strings that an engine might confuse or mangle through collation, escaping or truncation. */
@@ -72,40 +72,50 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
       );
       assertEqual('the versions of a plain stream', [version, last.version], [null, null]);
     }),
-    // Unusual strings in ids, keys, data and headers are stored unchanged.
-    test('odd texts come back as they were', async (fixture) => {
-      const stream = await fixture.open();
-      const records = createRecords([
-        ...ODD_STRINGS.map((id) => ({
+  ];
+}
+
+export function readCases(test: StreamTest): ConformanceCase[] {
+  return [
+    described(
+      'Unusual strings in ids, keys, data and headers are stored unchanged.',
+      test('odd texts come back as they were', async (fixture) => {
+        const stream = await fixture.open();
+        const records = createRecords([
+          ...ODD_STRINGS.map((id) => ({
+            id,
+            key: id,
+            data: JSON.stringify({ [id]: 1e21 }),
+            headers: { 'a.B-c_1': id, A: ' ', a: '' },
+          })),
+          { id: 'no key', key: null, data: 'null' },
+        ]);
+        await fixture.append(stream, records);
+        const read = (await fixture.readAll(stream)).map(({ id, key, data, headers }) => ({
+          key,
+          data,
+          headers: { ...headers },
           id,
-          key: id,
-          data: JSON.stringify({ [id]: 1e21 }),
-          headers: { 'a.B-c_1': id, A: ' ', a: '' },
-        })),
-        { id: 'no key', key: null, data: 'null' },
-      ]);
-      await fixture.append(stream, records);
-      const read = (await fixture.readAll(stream)).map(({ id, key, data, headers }) => ({
-        key,
-        data,
-        headers: { ...headers },
-        id,
-      }));
-      assertEqual('the records', read, records);
-    }),
-    test('a read begins at each record, and is empty beyond the end', async (fixture) => {
-      const stream = await fixture.open();
-      await fixture.append(stream, ['a', 'b', 'c']);
-      const records = await fixture.readAll(stream);
-      for (const [i, { offset }] of records.entries()) {
-        assertEqual('a read from a record', idsOf(await fixture.readAll(stream, 0, offset)), idsOf(records.slice(i)));
-        const rest = await fixture.readAll(stream, 0, offset + 1);
-        assertEqual('a read after a record', idsOf(rest), idsOf(records.slice(i + 1)));
-      }
-      const { end } = await fixture.bounds(stream);
-      const page = await fixture.other.read(stream, 0, end + 10_000);
-      assertEqual('a page beyond the end', [page.records.length, page.next, page.end], [0, end + 10_000, end]);
-    }),
+        }));
+        assertEqual('the records', read, records);
+      }),
+    ),
+    described(
+      'A read can start at any offset, and returns no records beyond the end.',
+      test('a read begins at each record, and is empty beyond the end', async (fixture) => {
+        const stream = await fixture.open();
+        await fixture.append(stream, ['a', 'b', 'c']);
+        const records = await fixture.readAll(stream);
+        for (const [i, { offset }] of records.entries()) {
+          assertEqual('a read from a record', idsOf(await fixture.readAll(stream, 0, offset)), idsOf(records.slice(i)));
+          const rest = await fixture.readAll(stream, 0, offset + 1);
+          assertEqual('a read after a record', idsOf(rest), idsOf(records.slice(i + 1)));
+        }
+        const { end } = await fixture.bounds(stream);
+        const page = await fixture.other.read(stream, 0, end + 10_000);
+        assertEqual('a page beyond the end', [page.records.length, page.next, page.end], [0, end + 10_000, end]);
+      }),
+    ),
   ];
 }
 
@@ -141,22 +151,32 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
       const before = pages.map((page) => page.slice(0, -1).reduce((sum, record) => sum + recordBytes(record), 0));
       assert(Math.max(...before) <= MAX_PAGE_BYTES, 'a page to end with the record that passes 1 MiB', before);
     }),
-    // `offsetAt` finds the first record at or after a timestamp.
-    test('a time leads to the first record of that time', async (fixture) => {
-      const stream = await fixture.open();
-      for (const id of ['a', 'b', 'c']) await fixture.wait(15).then(() => fixture.append(stream, [id]));
-      const [a, b, c] = (await fixture.readAll(stream)).map(({ time }) => time) as [number, number, number];
-      assert(Number.isSafeInteger(a) && a > 1e12 && a < b && b < c, 'increasing timestamps in milliseconds', [a, b, c]);
-      const idsSince = async (time: number): Promise<string> =>
-        idsOf(await fixture.readAll(stream, 0, await fixture.other.offsetAt(stream, 0, time))).join('');
-      assertEqual(
-        'the records from offsetAt',
-        [await idsSince(1), await idsSince(b), await idsSince(b + 1), await idsSince(c + 1)],
-        ['abc', 'bc', 'c', ''],
-      );
-    }),
+  ];
+}
+
+export function offsetAndIdCases(test: StreamTest): ConformanceCase[] {
+  return [
+    described(
+      '`offsetAt` finds the first record at or after a timestamp.',
+      test('a time leads to the first record of that time', async (fixture) => {
+        const stream = await fixture.open();
+        for (const id of ['a', 'b', 'c']) await fixture.wait(15).then(() => fixture.append(stream, [id]));
+        const [a, b, c] = (await fixture.readAll(stream)).map(({ time }) => time) as [number, number, number];
+        assert(Number.isSafeInteger(a) && a > 1e12 && a < b && b < c, 'increasing timestamps in milliseconds', [
+          a,
+          b,
+          c,
+        ]);
+        const idsSince = async (time: number): Promise<string> =>
+          idsOf(await fixture.readAll(stream, 0, await fixture.other.offsetAt(stream, 0, time))).join('');
+        assertEqual(
+          'the records from offsetAt',
+          [await idsSince(1), await idsSince(b), await idsSince(b + 1), await idsSince(c + 1)],
+          ['abc', 'bc', 'c', ''],
+        );
+      }),
+    ),
     test(
-      // A record with a duplicate id is dropped, even within one append.
       'a known id is dropped, also within one call',
       async (fixture) => {
         const stream = await fixture.open();
@@ -273,29 +293,34 @@ async function untilSwept(fixture: StreamFixture, stream: StreamInfo, start: num
 export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
   const test: StreamTest = (name, run) => baseTest(name, run, 'administers');
   return [
-    // Reading a trimmed offset fails with `trimmed`.
-    test('a read behind the trim is an error', async (fixture) => {
-      const stream = await fixture.open();
-      await fixture.append(stream, ['a', 'b', 'c']);
-      await fixture.append(stream, ['d'], { partition: 1 });
-      const [, b, c] = await fixture.readAll(stream);
-      await fixture.engine.trim(stream, 0, c!.offset);
-      await fixture.engine.trim(stream, 0, b!.offset);
-      await rejects('a read of a trimmed record', 'trimmed', () => fixture.other.read(stream, 0, b!.offset));
-      assertEqual('the records after the trim point', idsOf(await fixture.readAll(stream, 0, c!.offset)), ['c']);
-      await fixture.assertIds(stream, ['c']);
-      await fixture.assertIds(stream, ['d'], 1);
-    }),
-    test('offsets go on after all records were trimmed', async (fixture) => {
-      const stream = await fixture.open();
-      await fixture.append(stream, ['a', 'b']);
-      const { start, end } = await fixture.bounds(stream);
-      await fixture.engine.trim(stream, 0, end + 1e6);
-      await fixture.assertIds(stream, []);
-      await rejects('a read from the old start', 'trimmed', () => fixture.other.read(stream, 0, start));
-      await fixture.append(stream, ['c']);
-      assertEqual('the records from the old end', idsOf(await fixture.readAll(stream, 0, end)), ['c']);
-    }),
+    described(
+      'Reading a trimmed offset fails with `trimmed`.',
+      test('a read behind the trim is an error', async (fixture) => {
+        const stream = await fixture.open();
+        await fixture.append(stream, ['a', 'b', 'c']);
+        await fixture.append(stream, ['d'], { partition: 1 });
+        const [, b, c] = await fixture.readAll(stream);
+        await fixture.engine.trim(stream, 0, c!.offset);
+        await fixture.engine.trim(stream, 0, b!.offset);
+        await rejects('a read of a trimmed record', 'trimmed', () => fixture.other.read(stream, 0, b!.offset));
+        assertEqual('the records after the trim point', idsOf(await fixture.readAll(stream, 0, c!.offset)), ['c']);
+        await fixture.assertIds(stream, ['c']);
+        await fixture.assertIds(stream, ['d'], 1);
+      }),
+    ),
+    described(
+      'Offsets keep increasing after all records were trimmed.',
+      test('offsets go on after all records were trimmed', async (fixture) => {
+        const stream = await fixture.open();
+        await fixture.append(stream, ['a', 'b']);
+        const { start, end } = await fixture.bounds(stream);
+        await fixture.engine.trim(stream, 0, end + 1e6);
+        await fixture.assertIds(stream, []);
+        await rejects('a read from the old start', 'trimmed', () => fixture.other.read(stream, 0, start));
+        await fixture.append(stream, ['c']);
+        assertEqual('the records from the old end', idsOf(await fixture.readAll(stream, 0, end)), ['c']);
+      }),
+    ),
     test('maxBytes drops the oldest records, and keeps as much as it says', async (fixture) => {
       const stream = await fixture.open({ maxBytes: fixture.partitions * 100_000 });
       const { start } = await fixture.bounds(stream);
@@ -329,47 +354,56 @@ export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
 export function streamCases(baseTest: StreamTest): ConformanceCase[] {
   const test: StreamTest = (name, run) => baseTest(name, run, 'administers');
   return [
-    // Reopening a stream never changes its layout, and keeps any retention limit that is not given.
-    test('opening again keeps the layout and the limits that are left out', async (fixture) => {
-      const stream = await fixture.open({ maxBytes: 5e9, maxAgeMs: 86_400_000 });
-      assertEqual('the limits', [stream.maxBytes, stream.maxAgeMs], [5e9, 86_400_000]);
-      assertEqual(
-        'the stream reopened with another layout',
-        await fixture.open({ partitions: 1, versioned: true }, fixture.other),
-        stream,
-      );
-      assertEqual('the stream with new limits', await fixture.open({ maxBytes: null }), { ...stream, maxBytes: null });
-      const listed = (await fixture.other.list()).find(({ name }) => name === fixture.name);
-      assertEqual('the stream in the list', listed, { ...stream, maxBytes: null });
-    }),
-    // Streams with similar names do not share records.
-    test('streams with like names are apart', async (fixture) => {
-      const names = ['.a', '.A', '_a', '.a.0', '.'.padEnd(128 - fixture.name.length, 'n')].map(
-        (end) => fixture.name + end,
-      );
-      const streams = [];
-      for (const name of names) streams.push(await fixture.open({ name, partitions: 1 }));
-      for (const [i, stream] of streams.entries()) await fixture.append(stream, ['same', `own${i}`]);
-      for (const [i, stream] of streams.entries()) await fixture.assertIds(stream, ['same', `own${i}`]);
-      const listed = (await fixture.other.list())
-        .map(({ name }) => name)
-        .filter((name) => name.startsWith(fixture.name));
-      assertEqual('the list', listed, names.sort());
-    }),
-    // A recreated stream has a new id, and calls on the deleted stream fail.
-    test('a stream that is made again is another one', async (fixture) => {
-      const old = await fixture.open();
-      await fixture.append(old, ['a', 'b']);
-      await fixture.other.delete(old);
-      await rejects('an append to a deleted stream', 'stream-deleted', () => fixture.tryAppend(old, ['c']));
-      const stream = await fixture.open();
-      assert(stream.id !== old.id, 'the recreated stream to have a new id', stream.id);
-      await fixture.other.delete(old);
-      await fixture.append(stream, ['b']);
-      await rejects('an append to the old stream', 'stream-deleted', () => fixture.tryAppend(old, ['c']));
-      await rejects('a read of the old stream', 'stream-deleted', () => fixture.other.read(old, 0, 0));
-      await rejects('the bounds of the old stream', 'stream-deleted', () => fixture.other.bounds(old));
-      await fixture.assertIds(stream, ['b']);
-    }),
+    described(
+      'Reopening a stream never changes its layout, and keeps any retention limit that is not given.',
+      test('opening again keeps the layout and the limits that are left out', async (fixture) => {
+        const stream = await fixture.open({ maxBytes: 5e9, maxAgeMs: 86_400_000 });
+        assertEqual('the limits', [stream.maxBytes, stream.maxAgeMs], [5e9, 86_400_000]);
+        assertEqual(
+          'the stream reopened with another layout',
+          await fixture.open({ partitions: 1, versioned: true }, fixture.other),
+          stream,
+        );
+        assertEqual('the stream with new limits', await fixture.open({ maxBytes: null }), {
+          ...stream,
+          maxBytes: null,
+        });
+        const listed = (await fixture.other.list()).find(({ name }) => name === fixture.name);
+        assertEqual('the stream in the list', listed, { ...stream, maxBytes: null });
+      }),
+    ),
+    described(
+      'Streams with similar names do not share records.',
+      test('streams with like names are apart', async (fixture) => {
+        const names = ['.a', '.A', '_a', '.a.0', '.'.padEnd(128 - fixture.name.length, 'n')].map(
+          (end) => fixture.name + end,
+        );
+        const streams = [];
+        for (const name of names) streams.push(await fixture.open({ name, partitions: 1 }));
+        for (const [i, stream] of streams.entries()) await fixture.append(stream, ['same', `own${i}`]);
+        for (const [i, stream] of streams.entries()) await fixture.assertIds(stream, ['same', `own${i}`]);
+        const listed = (await fixture.other.list())
+          .map(({ name }) => name)
+          .filter((name) => name.startsWith(fixture.name));
+        assertEqual('the list', listed, names.sort());
+      }),
+    ),
+    described(
+      'A recreated stream has a new id, and calls on the deleted stream fail.',
+      test('a stream that is made again is another one', async (fixture) => {
+        const old = await fixture.open();
+        await fixture.append(old, ['a', 'b']);
+        await fixture.other.delete(old);
+        await rejects('an append to a deleted stream', 'stream-deleted', () => fixture.tryAppend(old, ['c']));
+        const stream = await fixture.open();
+        assert(stream.id !== old.id, 'the recreated stream to have a new id', stream.id);
+        await fixture.other.delete(old);
+        await fixture.append(stream, ['b']);
+        await rejects('an append to the old stream', 'stream-deleted', () => fixture.tryAppend(old, ['c']));
+        await rejects('a read of the old stream', 'stream-deleted', () => fixture.other.read(old, 0, 0));
+        await rejects('the bounds of the old stream', 'stream-deleted', () => fixture.other.bounds(old));
+        await fixture.assertIds(stream, ['b']);
+      }),
+    ),
   ];
 }

@@ -1,4 +1,4 @@
-import { assertEqual, type ConformanceCase } from '../case.js';
+import { assertEqual, described, type ConformanceCase } from '../case.js';
 import { idsOf, type StreamTest } from './fixture.js';
 
 /**
@@ -7,17 +7,19 @@ import { idsOf, type StreamTest } from './fixture.js';
  */
 export function partitionCases(test: StreamTest): ConformanceCase[] {
   return [
-    // `offsetAt` searches only the given partition.
-    test('a time leads to a record of its own partition', async (fixture) => {
-      const stream = await fixture.open();
-      await fixture.append(stream, ['a', 'b', 'c']);
-      await fixture.append(stream, ['early'], { partition: 1 });
-      await fixture.wait(15);
-      await fixture.append(stream, ['late'], { partition: 1 });
-      const { time } = (await fixture.readAll(stream, 1))[1]!;
-      const from = await fixture.other.offsetAt(stream, 1, time);
-      assertEqual('the records from offsetAt', idsOf(await fixture.readAll(stream, 1, from)), ['late']);
-    }),
+    described(
+      '`offsetAt` searches only the given partition.',
+      test('a time leads to a record of its own partition', async (fixture) => {
+        const stream = await fixture.open();
+        await fixture.append(stream, ['a', 'b', 'c']);
+        await fixture.append(stream, ['early'], { partition: 1 });
+        await fixture.wait(15);
+        await fixture.append(stream, ['late'], { partition: 1 });
+        const { time } = (await fixture.readAll(stream, 1))[1]!;
+        const from = await fixture.other.offsetAt(stream, 1, time);
+        assertEqual('the records from offsetAt', idsOf(await fixture.readAll(stream, 1, from)), ['late']);
+      }),
+    ),
     test(
       'keys are counted, read and erased in each partition',
       async (fixture) => {

@@ -3,7 +3,7 @@
  * `expected` version, for optimistic concurrency control. `fixture.other` is a second engine on the same storage.
  */
 import type { StoredRecord, StreamInfo } from '../../../../services/stream/engine.js';
-import { assert, rejects, assertEqual, type ConformanceCase } from '../case.js';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from '../case.js';
 import { dataOfSize, idsOf, numberedIds, createRecords, type StreamFixture, type StreamTest } from './fixture.js';
 
 type VersionTest = (
@@ -51,28 +51,40 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
       const emptyPage = await fixture.other.readKey(stream, { partition: 0, key: 'new', afterVersion: 0 });
       assertEqual('a new key', [emptyPage.records.length, emptyPage.version], [0, 0]);
     }),
-    test('an append with another version than the key has writes nothing', async (fixture, stream) => {
-      await fixture.assertRefused('conflict', stream, ['early'], { expected: 1 });
-      assertEqual('the version', (await fixture.append(stream, ['a', 'b'], { expected: 0 })).version, 2);
-      for (const expected of [0, 1, 3]) await fixture.assertRefused('conflict', stream, ['c', 'd'], { expected });
-      assertEqual('the version', (await fixture.append(stream, ['c', 'd'], { expected: 2 })).version, 4);
-      await fixture.assertIds(stream, ['a', 'b', 'c', 'd']);
-      assertEqual('the records after a version within an append', idsOf(await readKey(fixture, stream, 'k', 1)), [
-        'b',
-        'c',
-        'd',
-      ]);
-    }),
-    test('an append sees the earlier ones of its call, and a refusal stops no other', async (fixture, stream) => {
-      const appends = [0, 0, 1].map((expected, i) => ({ partition: 0, expected, records: createRecords([`r${i}`]) }));
-      const results = await fixture.engine.append(stream, appends);
-      assertEqual(
-        'the results of the appends',
-        results.map((result) => ('refused' in result ? result.refused.code : result.version)),
-        [1, 'conflict', 2],
-      );
-      await fixture.assertIds(stream, ['r0', 'r2']);
-    }),
+    described(
+      'An append whose expected version differs from that of its key writes nothing.',
+      test('an append with another version than the key has writes nothing', async (fixture, stream) => {
+        await fixture.assertRefused('conflict', stream, ['early'], { expected: 1 });
+        assertEqual('the version', (await fixture.append(stream, ['a', 'b'], { expected: 0 })).version, 2);
+        for (const expected of [0, 1, 3]) await fixture.assertRefused('conflict', stream, ['c', 'd'], { expected });
+        assertEqual('the version', (await fixture.append(stream, ['c', 'd'], { expected: 2 })).version, 4);
+        await fixture.assertIds(stream, ['a', 'b', 'c', 'd']);
+        assertEqual('the records after a version within an append', idsOf(await readKey(fixture, stream, 'k', 1)), [
+          'b',
+          'c',
+          'd',
+        ]);
+      }),
+    ),
+    described(
+      'The appends of one call are checked in order, and a conflict affects only its own append.',
+      test('an append sees the earlier ones of its call, and a refusal stops no other', async (fixture, stream) => {
+        const appends = [0, 0, 1].map((expected, i) => ({ partition: 0, expected, records: createRecords([`r${i}`]) }));
+        const results = await fixture.engine.append(stream, appends);
+        assertEqual(
+          'the results of the appends',
+          results.map((result) => ('refused' in result ? result.refused.code : result.version)),
+          [1, 'conflict', 2],
+        );
+        await fixture.assertIds(stream, ['r0', 'r2']);
+      }),
+    ),
+  ];
+}
+
+export function repeatedAppendCases(baseTest: StreamTest): ConformanceCase[] {
+  const test = withVersionedStream(baseTest);
+  return [
     test('a repeated append succeeds with its old version', async (fixture, stream) => {
       await fixture.append(stream, ['a', 'b'], { expected: 0 });
       await fixture.append(stream, ['c'], { expected: 2 });
