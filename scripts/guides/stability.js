@@ -39,7 +39,7 @@ export const knownLimits = readdirSync(GUIDES, { recursive: true, encoding: 'utf
 /** @type {Record<string, string>} */
 const MEANINGS = {
   stable:
-    '**Stable.** Its last source audit found no silent wrong result and only rare outages, and it passes the stress scenarios that apply to it.',
+    '**Stable.** It has had two source audits, has no known silent wrong result, and passes the stress scenarios that apply to it.',
   beta: '**Beta.** The compatibility promise applies, but there is less evidence of correctness than for a stable path.',
 };
 

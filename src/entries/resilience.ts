@@ -4,6 +4,7 @@
  *
  * @module resilience
  */
+export { isQuorateError, OverloadedError, QuorateError, TimeoutError } from '../base/core/errors.js';
 export { Degradation } from '../traffic/resilience/availability/degradation.js';
 export type {
   DegradableFeature,

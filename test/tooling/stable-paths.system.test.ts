@@ -4,9 +4,12 @@ import { exportsOf, findBetaTypesInStablePaths, isStable, readStableGuides } fro
 /** For each guide, the beta paths that some of its sections are about, apart from those in its `api`. */
 const BETA_SUBJECTS: Readonly<Record<string, readonly string[]>> = {
   'clocks.md': ['quorate/coordination'], // a broadcast among the members of a registry
-  'core.md': ['quorate/app', 'quorate/http/node', 'quorate/jobs'], // the shutdown of an app, and the rules for handlers
-  'errors.md': ['quorate/coordination', 'quorate/resilience'], // the outcome of work under a lock and a retry
+  'core.md': ['quorate/app', 'quorate/jobs'], // the shutdown of an app, and the rules for handlers
+  'databases.md': ['quorate/app'], // the branches of a saga
+  'errors.md': ['quorate/coordination'], // the outcome of work under a lock
+  'frameworks.md': ['quorate/inspect', 'quorate/metrics'], // mounting the status page and the metrics
   'host.md': ['quorate/testing'], // running a bare machine in virtual time
+  'session-tokens.md': ['quorate/merge', 'quorate/merge/replica', 'quorate/state', 'quorate/state/node'], // its replicas
 };
 
 const guides = readStableGuides();

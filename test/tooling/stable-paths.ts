@@ -33,7 +33,7 @@ export function readStableGuides(): StableGuide[] {
           isType: (allTypes ?? type) !== undefined,
         })),
     );
-    const errors = [...new Set(text.match(/\b[A-Z]\w+Error\b/g))].filter((name) => !(name in globalThis));
+    const errors = [...new Set(text.match(/(?<!\.)\b[A-Z]\w+Error\b/g))].filter((name) => !(name in globalThis));
     return { file, paths: api.map((path) => `quorate/${path}`), imports, errors };
   });
   return guides.filter(({ paths }) => isStable(paths[0] ?? ''));

@@ -88,7 +88,10 @@ export function clusterOf(kafka: KafkaClient): Cluster | null {
 
 /**
  * Whether the program or a tracing library has replaced a method of kafkajs. Such a wrapper may add headers or rename
- * groups, so requests must go through it. Only the source text reveals a patched prototype; minifiers keep this key.
+ * groups, so requests must go through it.
+ *
+ * Compatibility: 1.0.0 called these methods, so its programs declare no wrapper. Only the source text reveals a patched
+ * prototype; minifiers keep this key.
  */
 export function isWrapped(kafka: KafkaClient, method: keyof KafkaClient): boolean {
   return !Function.prototype.toString.call(Reflect.get(kafka, method)).includes('instrumentationEmitter');
