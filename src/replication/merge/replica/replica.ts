@@ -50,9 +50,10 @@ import { isFreshRecord, encodeRecords, replayInto } from './records.js';
 
 /** The events of a {@link MergeReplica}, with the arguments of their listeners. */
 export interface MergeReplicaEvents {
-  /** Another replica changed values. The argument names them. */
-  // Compatibility: `& void` keeps the `resolve` of a `Promise<void>` a valid listener.
-  change: [change: MergeChange & void];
+  /** Another replica changed values. */
+  change: [];
+  /** Follows each `change`, and names the values. */
+  changedKeys: [change: MergeChange];
   /**
    * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without the values in
    * that transfer; or a change is too large for the transport.
@@ -418,7 +419,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'changed':
         this.#checkClock?.(); // a remote write may have lost to a local write with a wrong timestamp
         this.#listeners.notify();
-        callListeners(() => this.emit('change', changeOf(this.#options.shape, output.entries!) as MergeChange & void));
+        callListeners(() => this.emit('change'));
+        callListeners(() => this.emit('changedKeys', changeOf(this.#options.shape, output.entries!)));
     }
   }
 
