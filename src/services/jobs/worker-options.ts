@@ -20,7 +20,7 @@ export interface WorkerOptions extends LogOptions {
    * leases and keys, and the queue lists them as running. A job that has not started within 200 ms returns to its place
    * in the queue, but a crash costs it an attempt. Nothing is claimed ahead under a `concurrency`, `rate` or `keyRate`
    * in the queue's `limits`. Under a `keyConcurrency` above 1, jobs with a key stay, to keep their order. So do all
-   * jobs on a custom engine without `caps.keepsRunAt`.
+   * jobs on a custom engine whose `caps.keepsRunAt` is `false`.
    *
    * @defaultValue 0
    */

@@ -105,7 +105,7 @@ export class Worker implements AsyncDisposable {
     this.#handler = handler;
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
     this.#capacity = concurrency + effectivePrefetch(rules.limits, prefetch);
-    const order = { requestClaim: () => this.#wakeUp.wake(), keepsAllJobs: link.engine.caps.keepsRunAt !== true };
+    const order = { requestClaim: () => this.#wakeUp.wake(), keepsAllJobs: link.engine.caps.keepsRunAt === false };
     const keepsJobs = order.keepsAllJobs || (rules.limits.keyConcurrency ?? 1) > 1;
     if (this.#capacity > concurrency)
       this.#prefetchBuffer = new PrefetchBuffer(clock, concurrency, keepsJobs ? order : undefined);

@@ -158,7 +158,6 @@ describe('`clear` while another process has claimed a job', () => {
 it.each([
   [null, false],
   ['own', false],
-  [null, undefined],
 ])('an engine without `keepsRunAt` runs prefetched jobs in order (key: %s, flag: %s)', async (key, keepsRunAt) => {
   const world = new World();
   const { engine } = memoryJobs({ clock: world.clock });
@@ -186,4 +185,16 @@ it.each([
   expect((await world.end(queue.counts(), 1)).running).toBeLessThanOrEqual(6);
   await world.run(8000);
   expect([started, Math.min(...claimSizes), worker.status().running]).toEqual([range(24), 1, 0]);
+});
+
+it('prefetched jobs return to an engine that does not declare `keepsRunAt`', async () => {
+  const world = new World();
+  const { engine } = memoryJobs({ clock: world.clock });
+  Object.assign(world, { engine });
+  const caps = Object.fromEntries(Object.entries(engine.caps).filter(([name]) => name !== 'keepsRunAt'));
+  const queue = world.open({ caps: caps as typeof engine.caps }).queue<number>('q');
+  await world.end(queue.addMany(range(10).map((input) => ({ input }))));
+  queue.work(() => world.sleep(3000), { prefetch: 50 });
+  await world.run(1000);
+  expect(await world.end(queue.counts(), 1)).toMatchObject({ running: 1, waiting: 9 });
 });
