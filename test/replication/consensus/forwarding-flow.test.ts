@@ -56,6 +56,13 @@ describe("a follower's window", () => {
     expect(link.commands).toBe(count);
   });
 
+  it('lets a first burst through on a distant link, if `callTimeoutMs` leaves it no time to grow', async () => {
+    const { cluster, transport, propose } = await start();
+    intercept(transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(300, send), null));
+    const outcomes = await cluster.settled(Promise.all(Array.from({ length: 40 }, () => propose('x'.repeat(100_000)))));
+    expect(outcomes.filter((outcome) => !outcome.endsWith('x'))).toEqual([]);
+  });
+
   it('keeps the order if a small command would fit before a large one', async () => {
     const { cluster, propose } = await start();
     const texts = ['a'.repeat(200_000), 'b'.repeat(200_000), 'c'];

@@ -101,3 +101,16 @@ it.each([
   expect(() => propose(mebibyte)).toThrow(expect.objectContaining({ code: 'overloaded' }));
   expect(forwarding.awaitDrained.mock.calls).toEqual([['a']]);
 });
+
+it('the window limits a distant link with a short `callTimeoutMs` once requests have queued on it', async () => {
+  const { clock, requests, propose } = follower();
+  const receive = (at: number) => requests[at]!.onReceipt({ term: 1, index: 0 }, () => {}, clock.now());
+  for (let i = 0; i < 3; i++) propose();
+  await clock.run(200);
+  receive(0);
+  expect(requests).toHaveLength(3);
+  await clock.run(700);
+  receive(2);
+  for (let i = 0; i < 10; i++) propose();
+  expect(requests).toHaveLength(4);
+});

@@ -98,7 +98,7 @@ export class ForwardingQueue {
       this.#link = {
         leader,
         term,
-        window: new ForwardingWindow(this.#options.tuning),
+        window: new ForwardingWindow(this.#options.tuning, this.#options.callTimeoutMs),
         sendsReceipts: false,
         hasReplied: false,
         repliedIndex: 0,
