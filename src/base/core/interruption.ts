@@ -1,6 +1,6 @@
 /**
  * The reasons of the signals that the library makes. Calls in flight reject with such a reason, so its outcome must be
- * `unknown`. A check such as `requireHeld` has no effect, and throws the original error instead.
+ * `unknown`. A call that has not begun has no effect, and throws the original error instead.
  */
 import { isQuorateError } from './errors.js';
 import { withUnknownOutcome } from './outcome.js';

@@ -35,7 +35,7 @@ export function closingOf(store: CoordinationStore): ClosingSignals {
   return signalsByStore.get(store)!;
 }
 
-/** Asks the leaders to stop now, so that they have the whole drain to do so, however long the other work takes. */
+/** Asks the leaders with `stopsFirst` to stop now, so that they have the whole drain, however long other work takes. */
 export function beginDrain(store: CoordinationStore): void {
   closingOf(store).draining.abort(new ClosedError('the store'));
 }
@@ -53,7 +53,7 @@ export async function drainStore(
   deadline = store.clock.now() + DRAIN_MS,
 ): Promise<void> {
   await drainTogether(workOf(owners));
-  closingOf(store).drained.abort();
+  closingOf(store).drained.abort(new ClosedError('the store'));
   const report = createStoreReporter(store, {}, 'the store closes while a function still runs under its lock');
   for (const key of await holdersOf(store).drain(store.clock, deadline))
     report(new TimeoutError(`the request to stop the work under ${key}`, DRAIN_MS + CLOSE_MS));

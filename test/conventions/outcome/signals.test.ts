@@ -54,15 +54,15 @@ const SOURCES: Readonly<Record<string, Source>> = {
   },
   'a lock whose session is lost': async ({ store, loseSessions }) => {
     const grant = await new c.Mutex(store, 'm').lock();
-    return [grant, loseSessions, () => grant.requireHeld()];
+    return [grant, loseSessions];
   },
   'a lock whose store closes': async ({ store }) => {
     const grant = await given<c.Grant>((handler) => new c.Mutex(store, 'm').run(handler));
-    return [grant, () => store.close(), () => grant.requireHeld()];
+    return [grant, () => store.close()];
   },
   'several locks': async ({ store, loseSessions }) => {
     const held = await c.lockAll([new c.Mutex(store, 'a'), new c.Mutex(store, 'b')]);
-    return [held, loseSessions, () => held.requireHeld()];
+    return [held, loseSessions];
   },
   'a leader that resigns': async ({ store }) => {
     const election = new c.Election(store, 'e');

@@ -114,12 +114,12 @@ it.each<[string, (store: Store) => Promise<unknown>]>([
   expect([ended.mock.calls, closed.mock.calls.length]).toMatchObject([[[{ code: 'closed' }]], 1]);
 });
 
-it('a closing store keeps the watches that are outside a lock, or that a lock holder opens to clean up', async () => {
+it('a closing store keeps the watches that are outside a lock, or that a leader opens to clean up', async () => {
   const { clock, store } = setup();
   const ended = vi.fn();
   const watch = () => consume(store.watch('orders/')).catch(ended);
   void watch();
-  void new Mutex(store, 'a').run(
+  void new Election(store, 'a').run(
     ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', () => resolve(watch()))),
   );
   await clock.run(1);
@@ -141,6 +141,15 @@ it.each<[string, (store: Store, other: Store) => Promise<[() => Promise<unknown>
       new Semaphore(other, 'b', 1)
         .acquire()
         .then((held) => [() => new Semaphore(store, 'b', 1).acquire(), () => held.release()]),
+  ],
+  [
+    'for an event of a watch',
+    async (store, other) => [
+      async () => {
+        for await (const event of store.watch('reply')) if (event.type === 'put') break;
+      },
+      () => other.put('reply', ''),
+    ],
   ],
   [
     'in `untilGone`',
@@ -249,9 +258,9 @@ it('a lock holder that closes its store waits until the other holders have ended
   expect(closed).toHaveBeenCalledOnce();
 });
 
-it('a store closes after 750 ms if several lock holders follow watches', async () => {
+it('a store closes after 750 ms if several leaders follow watches', async () => {
   const { clock, store, closed } = setup();
-  for (const name of 'abc') new Mutex(store, name).run(() => consume(store.watch('orders/'))).catch(() => {});
+  for (const name of 'abc') new Election(store, name).run(() => consume(store.watch('orders/'))).catch(() => {});
   await clock.run(100);
   void store.close().then(closed);
   await clock.run(751);
@@ -276,10 +285,10 @@ it('a store forgets a lock holder that has ended', async () => {
   await store.close();
 });
 
-it('a store forgets the finished watches of a lock holder that is still running', async () => {
+it('a store forgets the finished watches of a leader that is still running', async () => {
   const { clock, store } = setup();
   const list = vi.spyOn(engineOf(store)!, 'list');
-  void new Mutex(store, 'a').run(async () => {
+  void new Election(store, 'a').run(async () => {
     for await (const _ of store.watch('finished/')) break;
     await consume(store.watch('open/')).catch(() => {});
   });
@@ -321,6 +330,19 @@ describe('a leader', () => {
     });
     await clock.run(20);
     expect(closed).toHaveBeenCalled();
+  });
+
+  it('gets its signal only after the tasks have drained, so they can finish with that signal', async () => {
+    const { clock, store, closed } = setup();
+    const [tasks, finished] = [new Tasks(store, 'exports'), vi.fn()];
+    await tasks.add('a', 1);
+    void new Election(store, 'a').run(({ signal }) => {
+      tasks.work(() => later(clock, 6000).then(() => finished(signal.aborted))).catch(() => {});
+    });
+    await clock.run(500);
+    void store.close().then(closed);
+    await clock.run(6000);
+    expect([finished.mock.calls, closed.mock.calls.length]).toEqual([[[false]], 1]);
   });
 
   it('that closes its store waits for another leader', async () => {
@@ -414,5 +436,36 @@ describe('a leader', () => {
     void new Election(store, 'a').run(work);
     await clock.run(10);
     expect([work.mock.calls.length, track.mock.calls.length]).toEqual([1, 0]);
+  });
+});
+
+describe('`requireHeld` throws the reason of the signal', () => {
+  it.each([true, false])('of a lost lock (signal read before: %s)', async (wasRead) => {
+    const clock = new VirtualClock();
+    const store = memoryStore({ clock, onError() {} });
+    const grant = await new Mutex(store, 'a').lock();
+    if (wasRead) expect(grant.signal.aborted).toBe(false);
+    await engineOf(store)!.close();
+    await clock.run(60_000);
+    const thrown = await (async () => grant.requireHeld())().catch((error: unknown) => error);
+    expect(thrown).toBe(grant.signal.reason);
+    expect(thrown).toMatchObject({ code: 'session-lost', ...(!wasRead && { outcome: 'failed' }) });
+  });
+
+  it.each([Mutex, Election])('of a closing store (%o)', async (Recipe) => {
+    const { clock, store } = setup();
+    const isReason = vi.fn();
+    void new Recipe(store, 'a').run(async (grant) => {
+      const { signal } = grant;
+      try {
+        for (;;) await pause(clock, 100).then(() => grant.requireHeld());
+      } catch (error) {
+        isReason(error === signal.reason);
+      }
+    });
+    await clock.run(50);
+    void store.close();
+    await clock.run(100);
+    expect(isReason.mock.calls).toEqual([[true]]);
   });
 });

@@ -1,8 +1,8 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
-import { checkFunction } from '../../../base/core/options.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { Report } from '../../../base/core/report.js';
-import { sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
+import { checkSignal, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
 import { DRAIN_MS } from '../../../base/waiting/work.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { createStoreReporter, WATCH_FAILED } from '../background.js';
@@ -17,6 +17,18 @@ import { TermLoop } from './term-loop.js';
 
 /** The delay between two terms of `run`, in milliseconds, so that work that always throws does not spin. */
 const BETWEEN_TERMS_MS = 1000;
+
+/** Options of {@link Election.run}. */
+interface LeaderOptions extends CallOptions {
+  /**
+   * Whether the leader's signal aborts as soon as the store or its app begins to close, so that the work has 9 s to
+   * stop. Otherwise it aborts after the tasks and jobs have drained, which may leave the work only a second. Leave it
+   * off if such handlers use the leader's signal.
+   *
+   * @defaultValue false
+   */
+  readonly stopsFirst?: boolean;
+}
 
 /**
  * Elects one leader among processes. When the leader resigns, dies or is cut off, the next candidate takes over. A
@@ -75,14 +87,16 @@ export class Election {
    * @throws the signal's reason if the signal aborts, but only after the work has stopped and the leadership is
    * released; QuorateError for a failure that waiting cannot fix, such as a wrong password
    */
-  async run(work: (grant: Grant) => unknown, options?: CallOptions): Promise<void> {
+  async run(work: (grant: Grant) => unknown, options: LeaderOptions = {}): Promise<void> {
     checkFunction('work', work);
-    const callerSignal = signalOf('run', options, this.#queue.logging);
-    const { store } = this.#queue;
-    const { draining, closed } = closingOf(store);
-    // A task may still start an election while the store drains.
-    const drainBegan = draining.signal.aborted ? undefined : draining.signal;
-    const wasStopped = await this.#terms.run([callerSignal, drainBegan], async ({ stop, resigned }) => {
+    const { store, logging } = this.#queue;
+    checkOptionKeys('run', checkOptions('options', options), 'signal stopsFirst', logging);
+    const callerSignal = checkSignal(options.signal);
+    const { draining, drained, closed } = closingOf(store);
+    const { signal: closing } = options.stopsFirst === true ? draining : drained;
+    // A task or a lock's function may still start an election while the store drains.
+    const ends = [callerSignal, closing.aborted ? undefined : closing, closed.signal];
+    const wasStopped = await this.#terms.run(ends, async ({ stop, resigned }) => {
       try {
         await (this.#term = this.#serveTerm(work, stop, [callerSignal, resigned]));
       } catch (error) {

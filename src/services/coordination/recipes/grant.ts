@@ -3,7 +3,7 @@ import { isInstance, sharedSymbol } from '../../../base/core/copies.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
-import { asInterruption, throwIfInterrupted } from '../../../base/core/interruption.js';
+import { asInterruption, asRefusal } from '../../../base/core/interruption.js';
 import { holdProcess, linkAbort, runObserved, unlessAborted, holdProcessUntil } from '../../../base/waiting/index.js';
 import { throttleReports } from '../../../io/client/errors.js';
 import { holdersOf } from '../drain.js';
@@ -46,7 +46,7 @@ export interface Grant extends Guard, AsyncDisposable {
    * Throws unless the lock is still held. It checks the clock, so after a pause of the process it can detect the loss
    * before `signal` aborts. Inside `run` of an `Election`, it also throws once the leader was asked to stop.
    *
-   * @throws SessionLostError if the lock was lost; ClosedError if the lock was released
+   * @throws SessionLostError if the lock was lost, which is also the reason of `signal`; ClosedError if the lock was released
    */
   requireHeld(): void;
   /** Releases the lock, and resolves once others can take it. Releasing twice is harmless. */
@@ -127,8 +127,20 @@ export class LockTicket implements Grant {
 
   requireHeld(): void {
     if (this.#release !== null) throw new ClosedError(`the lock ${this.key}`);
-    this.#owner.session.requireValid();
-    throwIfInterrupted(this.#lossController?.signal);
+    try {
+      this.#owner.session.requireValid();
+    } catch (error) {
+      const reason = this.#lose(error);
+      throw asRefusal(reason) === error ? reason : error;
+    }
+    this.#lossController?.signal.throwIfAborted();
+  }
+
+  /** Aborts the signal, and returns its reason. No call can be in flight with a signal that was never read. */
+  #lose(error: unknown): unknown {
+    const reason = this.#lossController === null ? error : asInterruption(error);
+    (this.#lossController ??= new AbortController()).abort(reason);
+    return this.#lossController.signal.reason;
   }
 
   /**
@@ -140,12 +152,10 @@ export class LockTicket implements Grant {
 
   #onDeleted(): void {
     const why = `the key ${this.key} was deleted`;
-    const error = asInterruption(
-      new SessionLostError(why, { message: `${why}, so its lock may have another owner; take it again` }),
-    );
+    const error = new SessionLostError(why, { message: `${why}, so its lock may have another owner; take it again` });
     this.#deletedAt = this.#owner.store.clock.now();
     this.#unlink?.();
-    (this.#lossController ??= new AbortController()).abort(error);
+    this.#lose(error);
     this.#owner.report(error);
   }
 

@@ -26,8 +26,8 @@ interface Holder {
   isExempt: boolean;
   /** Whether the function was admitted to a closing store only because a leader may have started it. */
   readonly isTolerated: boolean;
-  /** The open watches that the function has started. */
-  readonly watches: Set<AbortController>;
+  /** The open watches of a leader, which may follow them for its whole term. Other functions end by themselves. */
+  readonly watches: Set<AbortController> | undefined;
 }
 
 /** A running callback of the user. Without a `holder`, it is the handler of a task or a schedule. */
@@ -96,7 +96,8 @@ export class LockHolders {
   async run<Result>(lock: HeldLock, action: () => Result | Promise<Result>, isLeader = false): Promise<Result> {
     if (this.refusesCaller) throw new ClosedError('the store');
     const isTolerated = this.#isDraining && this.#callingHolders().length === 0;
-    const holder = { lock, ended: deferred(), isExempt: false, isTolerated, watches: new Set<AbortController>() };
+    const watches = isLeader ? new Set<AbortController>() : undefined;
+    const holder = { lock, ended: deferred(), isExempt: false, isTolerated, watches };
     this.#holders.add(holder);
     const frame = isLeader && hasSlowAsyncStorage() ? newFrameName() : undefined;
     if (frame !== undefined) this.#leaders.set(frame, holder);
@@ -132,11 +133,11 @@ export class LockHolders {
     }
   }
 
-  /** Lets `drain` end a watch on which the calling lock callbacks may be waiting, until it is unregistered. */
+  /** Lets `drain` end a watch on which a calling leader may be waiting, until it is unregistered. */
   registerWatch(watch: AbortController): Cancel {
     const holders = isStartingFiniteWait ? [] : this.#callingHolders();
-    for (const { watches } of holders) watches.add(watch);
-    return () => holders.forEach(({ watches }) => watches.delete(watch));
+    for (const { watches } of holders) watches?.add(watch);
+    return () => holders.forEach(({ watches }) => watches?.delete(watch));
   }
 
   /**
@@ -165,7 +166,7 @@ export class LockHolders {
   /**
    * Waits for the lock callbacks until the deadline, and then for another `CLOSE_MS`. Before each wait it aborts the
    * signals of their locks, because a callback that runs until its signal aborts would otherwise never end. The same
-   * holds for the watches that are open at that time.
+   * holds for the watches that leaders have open at that time.
    *
    * @returns the keys of the locks whose callbacks are still running
    */
@@ -174,7 +175,7 @@ export class LockHolders {
     if (this.isIdle) return [];
     const ended = this.#untilAllEnded();
     for (const timeoutMs of [Math.max(deadline - clock.now(), 0), CLOSE_MS]) {
-      const watches = [...this.#holders].flatMap((holder) => [...holder.watches]);
+      const watches = [...this.#holders].flatMap((holder) => [...(holder.watches ?? [])]);
       for (const { lock } of this.#holders) lock.interrupt(new ClosedError('the store'));
       const cancel = clock.after(GRACE_MS, () => watches.forEach((watch) => watch.abort(new ClosedError('the store'))));
       await waitAtMost({ clock, timeoutMs }, ended).finally(cancel);
