@@ -4,9 +4,9 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { PoolSockets } from '../../../src/services/app/node/pool-sockets.js';
 
 function open() {
-  const [clock, socket] = [new VirtualClock(), new PassThrough()];
+  const [clock, socket] = [new VirtualClock(), Object.assign(new PassThrough(), { bytesRead: 0 })];
   const sockets = new PoolSockets(clock);
-  sockets.add(socket);
+  sockets.add(socket as never);
   return { clock, socket, sockets };
 }
 
@@ -16,6 +16,19 @@ it('destroys the sockets of a pool that has not ended after 9 s, and not earlier
   await clock.run(8900);
   expect(socket.destroyed).toBe(false);
   await clock.run(200);
+  await closed;
+  expect(socket.destroyed).toBe(true);
+});
+
+it('waits beyond 9 s while the server answers, so that a long transaction can commit', async () => {
+  const { clock, socket, sockets } = open();
+  const closed = sockets.closeAfter(new Promise(() => {}));
+  for (let answers = 0; answers < 5; answers++) {
+    await clock.run(8500);
+    socket.bytesRead++;
+  }
+  expect(socket.destroyed).toBe(false);
+  await clock.run(10_000);
   await closed;
   expect(socket.destroyed).toBe(true);
 });

@@ -1,5 +1,5 @@
 /** Opens a connection pool for a database URL, with whichever driver is installed. */
-import type { Duplex } from 'node:stream';
+import type { Socket } from 'node:net';
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
@@ -102,7 +102,7 @@ const postgresDrivers: Drivers = {
     const target = readPgTls(url, checkEngineTls(settings.tls));
     const pool = createPgPool(pg, target, config);
     const sockets = new PoolSockets(settings.clock);
-    pool.on('connect', (client) => sockets.add((client as Pg.Client).connection.stream));
+    pool.on('connect', (client) => sockets.add((client as Pg.Client).connection.stream as Socket));
     return {
       ...borrowConnections(postgresDatabase(pool, pickOptions(settings, 'clock'))),
       securityWarning: securityWarningOf(url, target.ssl),
@@ -143,7 +143,7 @@ const mysqlDrivers: Drivers = {
       ...(typeof ssl === 'object' && { ssl }),
     });
     const sockets = new PoolSockets(settings.clock);
-    pool.pool.on('connection', (connection) => sockets.add((connection as unknown as { stream: Duplex }).stream));
+    pool.pool.on('connection', (connection) => sockets.add((connection as unknown as { stream: Socket }).stream));
     // The driver's parsed settings also cover its own `ssl` formats.
     const { connectionConfig } = pool.pool.config as { readonly connectionConfig: Mysql.ConnectionOptions };
     return {

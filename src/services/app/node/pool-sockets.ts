@@ -1,4 +1,5 @@
-import type { Duplex } from 'node:stream';
+import type { Socket } from 'node:net';
+import { sum } from '../../../base/core/arithmetic.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { systemClock } from '../../../base/core/system.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
@@ -7,24 +8,31 @@ import { CLOSE_MS, DRAIN_MS } from '../../../base/waiting/work.js';
 /** The open sockets of a driver's pool. `pg` and `mysql2` wait for a silent server without a limit when a pool ends. */
 export class PoolSockets {
   readonly #clock: Clock;
-  readonly #open = new Set<Duplex>();
+  readonly #open = new Set<Socket>();
 
   constructor(clock: Clock = systemClock) {
     this.#clock = clock;
   }
 
-  add(socket: Duplex): void {
+  add(socket: Socket): void {
     this.#open.add(socket);
     socket.once('close', () => this.#open.delete(socket));
   }
 
-  /** Waits for the pool to end, for at most 9 s, and then destroys the remaining sockets. Their statements reject. */
+  /**
+   * Waits for the pool to end, so that a long transaction can commit. After 9 s without a byte from the server, it
+   * destroys the remaining sockets. Their statements reject.
+   */
   async closeAfter(ended: Promise<void>): Promise<void> {
     // The only errors are those of connections that have already broken.
-    await waitAtMost(
-      { clock: this.#clock, timeoutMs: DRAIN_MS + CLOSE_MS },
-      ended.catch(() => {}),
-    );
+    const hasEnded = ended.catch(() => {}).then(() => true);
+    const sockets = [...this.#open];
+    const bytesRead = (): number => sum(sockets.map((socket) => socket.bytesRead));
+    for (let silentMs = 0; silentMs < DRAIN_MS + CLOSE_MS;) {
+      const before = bytesRead();
+      if (await waitAtMost({ clock: this.#clock, timeoutMs: CLOSE_MS }, hasEnded)) break;
+      silentMs = bytesRead() > before ? 0 : silentMs + CLOSE_MS;
+    }
     for (const socket of this.#open) socket.destroy();
   }
 }
