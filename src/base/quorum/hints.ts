@@ -4,7 +4,7 @@
 import { OverloadedError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import { checkSignal, unlessAborted } from '../waiting/index.js';
+import { checkSignal } from '../waiting/index.js';
 import { checkResponse } from '../core/check-response.js';
 import { copyData } from '../core/copy-data.js';
 import { asOneCall } from '../core/outcome.js';
@@ -80,7 +80,7 @@ export class Hints<Value> {
    * @returns how many values were delivered
    * @throws whatever `deliver` rejects with; QuorateError with code `not-received` if it resolves with an HTTP error
    * @throws OverloadedError when another hand-off to this home is running
-   * @throws `signal.reason` if the signal aborts
+   * @throws `signal.reason` if the signal aborts. A running delivery ends first, so pass the signal on in `deliver`
    */
   async handOff(
     home: NodeId,
@@ -96,26 +96,17 @@ export class Hints<Value> {
       await asOneCall(signal, async (write) => {
         for (; values.length > 0; delivered++) {
           checkSignal(signal);
-          const position = values.removedCount;
-          const delivery = Promise.resolve(deliver(values.first, signal)).then((answer) => {
-            checkResponse('deliver', answer);
-            // A delivery can outlast its aborted hand-off, and a later hand-off may have removed the value by then.
-            if (values.removedCount === position) this.#removeFirst(home, values);
-          });
-          await unlessAborted(write(delivery), signal);
+          const delivery = Promise.resolve(deliver(values.first, signal));
+          await write(delivery.then((answer) => checkResponse('deliver', answer)));
+          values.removeFirst();
+          this.#count--;
         }
       });
+      this.#values.delete(home);
       return delivered;
     } finally {
       this.#handingOff.delete(home);
-      if (this.#values.get(home)?.length === 0) this.#values.delete(home);
     }
-  }
-
-  #removeFirst(home: NodeId, values: Fifo<Value>): void {
-    values.removeFirst();
-    this.#count--;
-    if (values.length === 0 && !this.#handingOff.has(home)) this.#values.delete(home);
   }
 
   /** All hints as plain data, for the option `entries`. */
@@ -136,8 +127,6 @@ export class Hints<Value> {
 export class Fifo<Value> {
   readonly #values: (Value | undefined)[] = [];
   #start = 0;
-  /** How many values were ever removed. */
-  removedCount = 0;
 
   get length(): number {
     return this.#values.length - this.#start;
@@ -153,7 +142,6 @@ export class Fifo<Value> {
   }
 
   removeFirst(): void {
-    this.removedCount++;
     this.#values[this.#start++] = undefined; // release it for garbage collection
     if (2 * this.#start < this.#values.length) return;
     this.#values.splice(0, this.#start);

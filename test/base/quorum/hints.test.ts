@@ -174,29 +174,15 @@ it('an interrupted handoff frees capacity for exactly the hints that it delivere
   }
 });
 
-describe('a hand-off whose signal aborts while `deliver` hangs', () => {
-  async function abortHandOff() {
-    const hints = new Hints<number>({ entries: [1, 2].map((value) => ['a', value]) });
-    const controller = new AbortController();
-    let finish = (): void => {};
-    const hung = new Promise<void>((resolve) => (finish = resolve));
-    const handOff = hints.handOff('a', () => hung, { signal: controller.signal });
-    controller.abort(new Error('enough'));
-    await expect(handOff).rejects.toThrow('enough');
-    return { hints, finishDelivery: () => (finish(), hung) };
-  }
-
-  it('rejects, and lets the next hand-off deliver the hints', async () => {
-    const { hints, finishDelivery } = await abortHandOff();
-    const { got, deliver } = receiver(2);
-    await expect(hints.handOff('a', deliver)).rejects.toThrow('no 2');
-    await finishDelivery();
-    expect([got, hints.entries()]).toEqual([[1], [['a', 2]]]);
-  });
-
-  it('removes the hint if that delivery succeeds later', async () => {
-    const { hints, finishDelivery } = await abortHandOff();
-    await finishDelivery();
-    expect(hints.entries()).toEqual([['a', 2]]);
-  });
+it('an aborted hand-off waits for its running delivery, so that the next hand-off cannot overtake it', async () => {
+  const hints = new Hints<number>({ entries: [1, 2].map((value) => ['a', value]) });
+  const controller = new AbortController();
+  let finish = (): void => {};
+  const running = new Promise<void>((resolve) => (finish = resolve));
+  const handOff = hints.handOff('a', () => running, { signal: controller.signal }).catch((error: unknown) => error);
+  controller.abort('enough');
+  await new Promise(setImmediate);
+  await expect(hints.handOff('a', receiver().deliver)).rejects.toMatchObject({ code: 'overloaded' });
+  finish();
+  expect([await handOff, hints.entries()]).toEqual(['enough', [['a', 2]]]);
 });
