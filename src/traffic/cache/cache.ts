@@ -41,8 +41,6 @@ export const TTL_RANGE = { min: -Infinity, max: Infinity, integer: false };
  * - To avoid transferring an unchanged value, return `previous` from `load(key, context, previous)`.
  */
 export class Cache<Key, Value> {
-  /** Whether `staleWhileRevalidateMs` also applies to a "not found". @internal */
-  servesStaleNotFound = false;
   readonly #settings: CacheSettings<Key, Value>;
   readonly #options: CacheOptions<Key, Value>;
   readonly #time: CachedTime;
@@ -118,8 +116,8 @@ export class Cache<Key, Value> {
    *
    * Concurrent callers share one load. If it fails, they all get its error, and the next call loads again.
    *
-   * @throws any error that `load` throws; the signal's reason if it aborts, unless it times out and `staleIfErrorMs`
-   * allows an expired value
+   * @throws any error that `load` throws; the signal's reason if it aborts, unless `staleIfTimeout` allows an
+   * expired value
    * @throws QuorateError with code `timeout` after `loadTimeoutMs`, or with code `overloaded` if `maxLoads` loads are
    * already running
    */
@@ -128,8 +126,7 @@ export class Cache<Key, Value> {
     const entry = this.#entries.get(key);
     const value = entry?.value as Value | undefined; // read now: a loader may modify the cache and this entry
     const staleMs = this.#staleMsOf(entry);
-    const maxStaleMs = value !== undefined || this.servesStaleNotFound ? this.#settings.staleWhileRevalidateMs : 0;
-    if (entry !== undefined && staleMs < maxStaleMs) {
+    if (entry !== undefined && staleMs < this.#settings.staleWhileRevalidateMs) {
       this.#hits++;
       if (staleMs >= 0) this.#staleHits++;
       this.#policy.touch(entry);
@@ -148,8 +145,8 @@ export class Cache<Key, Value> {
       return await this.#loads!.wait(load, signal);
     } catch (error) {
       const old = this.#entries.get(key); // look it up again: it may have been deleted meanwhile
-      if (old === undefined || isCancelled(signal, old) || this.#staleMsOf(old) >= this.#settings.staleIfErrorMs)
-        throw error;
+      if (old === undefined || this.#staleMsOf(old) >= this.#settings.staleIfErrorMs) throw error;
+      if (signal?.aborted === true && !(this.#settings.staleIfTimeout && mayHideAbort(signal, old))) throw error;
       this.#staleOnError++;
       this.#reportOnce(error, key, load);
       return old.value as Value | undefined;
@@ -379,13 +376,9 @@ export class Cache<Key, Value> {
   }
 }
 
-/**
- * Whether a caller has given up, and so gets no expired entry. A caller that only ran out of time accepts an expired
- * value, but an expired "not found" would hide the timeout.
- */
-function isCancelled(signal: AbortSignal | undefined, old: Entry): boolean {
-  if (signal?.aborted !== true) return false;
-  return old.value === undefined || (signal.reason as Partial<Error> | null)?.name !== 'TimeoutError';
+/** Whether the caller only ran out of time, and the entry has a value. An expired "not found" would hide the timeout. */
+function mayHideAbort(signal: AbortSignal, old: Entry): boolean {
+  return old.value !== undefined && (signal.reason as Partial<Error> | null)?.name === 'TimeoutError';
 }
 
 /**

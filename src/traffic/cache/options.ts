@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { LogOptions } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import type { EvictionPolicy, EvictionPolicyClass } from './entry.js';
@@ -104,18 +104,24 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   readonly mayExist?: (key: Key) => boolean;
   /**
    * For this many milliseconds after a value expires, `fetch` returns it at once and reloads it in the background.
-   * It does not apply to a "not found".
+   * That includes a "not found".
    *
    * @defaultValue 0: `fetch` waits for the new value
    */
   readonly staleWhileRevalidateMs?: number;
   /**
-   * For this many milliseconds after a value expires, `fetch` returns it if the load fails, or if the caller's signal
-   * aborts with a `TimeoutError`, as that of `AbortSignal.timeout` does.
+   * For this many milliseconds after a value expires, `fetch` returns it if the load fails.
    *
    * @defaultValue 0: `fetch` throws the error of the load
    */
   readonly staleIfErrorMs?: number;
+  /**
+   * Whether `staleIfErrorMs` also applies if the caller's signal aborts with a `TimeoutError`, as that of
+   * `AbortSignal.timeout` does. Set it if callers give up before `loadTimeoutMs`.
+   *
+   * @defaultValue false: `fetch` throws the signal's reason
+   */
+  readonly staleIfTimeout?: boolean;
   /**
    * Lets `fetch` refresh a value shortly before it expires. Each call decides at random whether to start the refresh
    * (the XFetch algorithm). The longer the last load took, the earlier the refresh tends to start. This option scales
@@ -147,7 +153,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
 
 /** The names of the options that `Cache` and `FleetCache` share, for detecting unknown ones. */
 export const CACHE_KEYS = `maxEntries maxBytes sizeOf policy ttlMs notFoundTtlMs load mayExist staleWhileRevalidateMs
-  staleIfErrorMs earlyRefresh loadTimeoutMs maxLoads onError log clock random`;
+  staleIfErrorMs staleIfTimeout earlyRefresh loadTimeoutMs maxLoads onError log clock random`;
 
 /** Options of one `set`. */
 export interface SetOptions {
@@ -231,6 +237,7 @@ export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): C
     notFoundTtlMs: checkNumber('notFoundTtlMs', notFoundTtlMs, DURATION),
     staleWhileRevalidateMs: duration('staleWhileRevalidateMs'),
     staleIfErrorMs: duration('staleIfErrorMs'),
+    staleIfTimeout: checkBoolean('staleIfTimeout', options.staleIfTimeout ?? false),
     earlyRefresh: duration('earlyRefresh'),
     loadTimeoutMs: checkNumber('loadTimeoutMs', loadTimeoutMs, { min: 1, integer: false }),
     maxLoads: checkNumber('maxLoads', maxLoads, { min: 1 }),

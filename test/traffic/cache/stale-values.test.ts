@@ -145,8 +145,8 @@ describe('a cache', () => {
 });
 
 describe('a caller whose signal times out', () => {
-  async function timeOut(value: string | undefined, ageMs: number): Promise<unknown> {
-    const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100, onError() {} });
+  async function timeOut(value: string | undefined, ageMs: number, options: object = { staleIfTimeout: true }) {
+    const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100, onError() {}, ...options });
     await fill('a', value);
     clock.advance(ageMs);
     const caller = new AbortController();
@@ -154,6 +154,10 @@ describe('a caller whose signal times out', () => {
     caller.abort(new DOMException('late', 'TimeoutError'));
     return fetched;
   }
+
+  it("gets the signal's reason without `staleIfTimeout`", async () => {
+    await expect(timeOut('old', 20, {})).rejects.toThrow('late');
+  });
 
   it('gets the expired value only within `staleIfErrorMs`', async () => {
     expect(await timeOut('old', 109)).toBe('old');
@@ -166,13 +170,14 @@ describe('a caller whose signal times out', () => {
 });
 
 describe('a "not found"', () => {
-  it('is not extended by `staleWhileRevalidateMs`', async () => {
+  it('is returned at once within `staleWhileRevalidateMs`, and reloaded in the background', async () => {
     const { cache, clock, loads, fill } = setUpCache({ staleWhileRevalidateMs: 3_600_000 });
     await fill('a', undefined);
     clock.advance(5000);
-    const fetched = cache.fetch('a');
+    expect(await cache.fetch('a')).toBeUndefined();
     loads[0]!.resolve('created');
-    expect(await fetched).toBe('created');
+    await clock.run(0);
+    expect(await cache.fetch('a')).toBe('created');
   });
 
   it("from a key's owner is returned at once while a member asks again", async () => {

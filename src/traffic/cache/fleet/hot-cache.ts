@@ -80,7 +80,6 @@ export class HotCache<Value> {
         return value === undefined ? undefined : { value, leftMs, expiresAt: Infinity };
       },
     });
-    this.cache.servesStaleNotFound = true;
   }
 
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
