@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import type { Log } from '../../../base/core/log.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import {
   resolveLogOption,
@@ -59,6 +59,13 @@ export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {
    */
   readonly members?: Members;
   /**
+   * Whether `suspectOnDisconnect` also applies to a connection that a transport ends on its own timeout, such as
+   * `silenceTimeoutMs`. Pass false to let only the detector judge a peer that is busy, frozen or cut off.
+   *
+   * @defaultValue true: on TCP and WebSockets, such a peer is suspected after about 5 s, even if the detector allows more
+   */
+  readonly suspectOnTransportTimeout?: boolean;
+  /**
    * The name of the transport channel for heartbeats. All peers must use the same name.
    *
    * @defaultValue `'heartbeats'`
@@ -79,7 +86,7 @@ export interface HeartbeatsLogger {
 }
 
 const OPTION_KEYS = `gpid intervalMs progressTimeoutMs detector firstHeartbeatMs watchAll maxPeers suspectOnDisconnect
-  pauseToleranceMs transport members channelName clock logger log onError`;
+  suspectOnTransportTimeout pauseToleranceMs transport members channelName clock logger log onError`;
 
 /** The events of {@link Heartbeats}, with the arguments of their listeners. */
 export interface HeartbeatsEvents {
@@ -170,6 +177,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#logger = logger;
     this.#log = resolveLogOption(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
+    const trustsTransport = checkBoolean('suspectOnTransportTimeout', options.suspectOnTransportTimeout ?? true);
     const members = checkGroupMembers(options.members);
     const fields = parseGpidFields(formatGpid(options.gpid));
     const gpid = { ...fields, startTimeUs: startTimeInThread(fields) };
@@ -197,8 +205,10 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#stopListening = channel.listen({
       message: (from, message) => this.#receive(from, message),
       peer: (id, up) => this.#driver.input({ type: 'peer', id, up }),
-      // The transport's timeout proves no more than the detector knows already, so only the detector decides.
-      timedOut: (from) => this.#driver.input({ type: 'message', from, message: { type: 'silence' } }),
+      // Without `timedOut`, a transport reports its timeout to `peer`.
+      ...(!trustsTransport && {
+        timedOut: (from) => this.#driver.input({ type: 'message', from, message: { type: 'silence' } }),
+      }),
     });
     this.#driver.start();
     this.#group = new HeartbeatGroup(this, this.#clock, options);

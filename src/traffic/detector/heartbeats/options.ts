@@ -57,8 +57,6 @@ export interface HeartbeatOptions {
   readonly maxPeers?: number;
   /**
    * Whether to suspect a trusted peer as soon as its connection is lost. Its next heartbeat clears the suspicion.
-   * A connection that a transport ends on its own timeout, such as `silenceTimeoutMs`, does not count: then the
-   * detector decides.
    *
    * @defaultValue `true`: a live process rarely loses a connection, and a killed process's connections are closed
    */
