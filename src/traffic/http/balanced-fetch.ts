@@ -351,8 +351,8 @@ export class BalancedFetch implements AsyncDisposable {
  *   after its redirect can cause a second POST. The first such redirect gets a warning.
  *
  * - A server that becomes several times slower than another loses its turns to it, while it has more requests in flight
- *   for its weight. An open WebSocket does not count. A response of unknown length, such as an event stream, counts for
- *   a minute, or until the available servers change.
+ *   for its weight. A canary that is merely faster keeps its share. An open WebSocket does not count. A response of
+ *   unknown length, such as an event stream, counts for a minute, or until the available servers change.
  * - Ejections stop once half of the servers are ejected, which is 2 of 3 or 2 of 4; with a standby, all but one can be
  *   ejected.
  * - The callbacks of a custom `balancer`, and a custom `isHealthy` in `checks`, receive the server's URL, such as

@@ -50,6 +50,7 @@ function besideFastServer(weight: number) {
     }
   };
   answer(other, 20, 16);
+  answer(member, 20, 16);
   return (ms: number, count: number) => (answer(member, ms, count), times.isFarSlower(member, other));
 }
 

@@ -82,6 +82,19 @@ it.each([2, 16])('a canary keeps its share among %i callers if it is eight times
   expect(shareIn(200_000)).toBeCloseTo(5, 0);
 });
 
+it.each([
+  [5, 2],
+  [10, 20],
+  [20, 80],
+  [25, 150],
+])(
+  'a canary of weight %i keeps its share if it takes %i ms, and the other server has always taken 600',
+  (share, canaryMs) => {
+    const { shareIn } = load({ a: share, b: 100 - share }, 4, (node) => (node === 'a' ? canaryMs : 600));
+    expect(shareIn(200_000)).toBeCloseTo(share, -0.3);
+  },
+);
+
 it.each([2, 16])('a canary keeps its share among %i callers if a twentieth of all requests is slow', (callers) => {
   const random = seededRandom(1);
   const { shareIn } = load({ a: 5, b: 95 }, callers, () => (random() < 0.05 ? 2000 : 10));
@@ -95,7 +108,7 @@ it('a server loses its share if it is slow, although a twentieth of the requests
   expect(shareIn(60_000)).toBeLessThan(10);
 });
 
-/** Four callers send 400 requests to a main server of weight 95 and a canary of weight 5. Returns the canary's count. */
+/** Four callers send 400 requests to a main server of weight 80 and a canary of weight 20. Returns the canary's count. */
 async function countAtCanary(respond: (isCanary: boolean, count: number) => [ms: number, response: Response]) {
   const clock = new VirtualClock();
   let [sent, count] = [0, 0];
@@ -105,8 +118,8 @@ async function countAtCanary(respond: (isCanary: boolean, count: number) => [ms:
     return new Promise((resolve) => clock.after(ms, () => resolve(response)));
   };
   const servers = [
-    { url: 'main.test', weight: 95 },
-    { url: 'canary.test', weight: 5 },
+    { url: 'main.test', weight: 80 },
+    { url: 'canary.test', weight: 20 },
   ];
   await using api = balancedFetch({ servers, fetch, clock });
   const call = async (): Promise<void> => {
@@ -123,7 +136,7 @@ it.each<[string, (count: number) => Response]>([
   ['a 401 for all but a public route', (count) => new Response('', { status: count % 7 === 0 ? 200 : 401 })],
 ])('a canary keeps its share if it answers at once with %s', async (_, refuse) => {
   expect(await countAtCanary((isCanary, count) => (isCanary ? [2, refuse(count)] : [200, new Response('ok')]))).toBe(
-    20,
+    80,
   );
 });
 
