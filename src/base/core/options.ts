@@ -89,6 +89,14 @@ export function checkList<Item>(name: string, value: Iterable<Item>, items: stri
 }
 
 /**
+ * Like {@link checkList}, but returns an array itself. Compatibility: for options that are read again later, which
+ * programs may fill after they have passed them.
+ */
+export function checkLiveList<Item>(name: string, value: Iterable<Item>, items: string): readonly Item[] {
+  return Array.isArray(value) ? (value as Item[]) : checkList(name, value, items);
+}
+
+/**
  * Checks that an option is a record, and returns its entries. A `Map`, a `Set` or an array is rejected, since it would
  * look empty or have the wrong keys.
  *

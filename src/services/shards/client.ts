@@ -1,6 +1,6 @@
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkLiveList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { withUnknownOutcome } from '../../base/core/outcome.js';
 import type { Transport } from '../../base/core/transport.js';
 import { backOffMs, withAnySignal, withTimeout } from '../../base/waiting/index.js';
@@ -68,7 +68,7 @@ export class ShardClient implements AsyncDisposable {
     if (shards.owns && shards.id !== transport.id)
       throw new InvalidOptionError('id of the shards', shards.id, `the id of the transport, ${transport.id}`);
     this.#settings = {
-      middleware: checkList('middleware', options.middleware ?? [], 'functions'),
+      middleware: checkLiveList('middleware', options.middleware ?? [], 'functions'),
       timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
       send: (input, call) => this.#send(input, call),
     };

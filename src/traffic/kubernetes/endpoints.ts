@@ -148,6 +148,7 @@ export class KubernetesEndpoints implements EndpointSource {
   /** @internal */
   [Symbol.asyncIterator](follower: Follower | undefined): this;
   [Symbol.asyncIterator](follower?: Follower): this {
+    if (this.next !== KubernetesEndpoints.prototype.next) return this; // Compatibility: a subclass can override `next`.
     return viewFor(this, this.#feed[Symbol.asyncIterator](follower));
   }
 

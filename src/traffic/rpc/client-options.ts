@@ -1,4 +1,4 @@
-import { checkList, checkNumber } from '../../base/core/options.js';
+import { checkLiveList, checkNumber } from '../../base/core/options.js';
 import { createWarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { resolveBudget } from '../balancer/layers/attempts.js';
@@ -34,7 +34,7 @@ export function checkClientOptions(
     maxAttempts: checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 }),
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false }),
     hedgeMs: hedgeMs === undefined ? undefined : checkNumber('hedgeMs', hedgeMs, { min: 0, integer: false }),
-    middleware: checkList('middleware', options.middleware ?? [], 'functions'),
+    middleware: checkLiveList('middleware', options.middleware ?? [], 'functions'),
     codecs: checkCodecs(options.codecs),
     budget: resolveBudget(client, clock, options.budget),
   };

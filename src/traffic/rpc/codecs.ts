@@ -1,7 +1,7 @@
 import { isBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
 import { InvalidOptionError, isQuorateError, MalformedError } from '../../base/core/errors.js';
-import { checkList } from '../../base/core/options.js';
+import { checkLiveList } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { redirectWarnings, type WarnOnce } from '../../base/core/report.js';
 import { RequestError } from '../../io/requests/request.js';
@@ -59,7 +59,7 @@ export function unsupportedTypeError(type: string, supported: Iterable<string>):
 
 /** Validates the option `codecs` of servers and clients. @throws InvalidOptionError */
 export function checkCodecs(codecs: Iterable<CallCodec> = []): readonly CallCodec[] {
-  const all = checkList('codecs', codecs, 'codecs');
+  const all = checkLiveList('codecs', codecs, 'codecs');
   for (const codec of all) {
     const { type, of } = Object(codec) as Partial<CallCodec>;
     if (typeof of !== 'function')

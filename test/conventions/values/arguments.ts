@@ -210,12 +210,11 @@ const services: Loans = {
   },
   async 'the services, middleware, servers and metadata of a call'(lend, { keep }) {
     const [network, service] = [new MemoryNetwork(), rpc.defineService('s', { run: rpc.method() })];
-    const middleware = () => lend([rpc.tracing()]);
     const implemented = rpc.implement(service, { run() {} });
-    const client = keep(
-      rpc.rpcClient({ transport: network.transport('c'), servers: lend(['s']), middleware: middleware() }),
+    const client = keep(rpc.rpcClient({ transport: network.transport('c'), servers: lend(['s']) }));
+    keep(rpc.rpcServer({ services: lend([implemented]), middleware: lend([rpc.tracing()]) })).listen(
+      network.transport('s'),
     );
-    keep(rpc.rpcServer({ services: lend([implemented]), middleware: middleware() })).listen(network.transport('s'));
     return (await later(client)).service(service).run(undefined, { metadata: lend({ a: '1' }) });
   },
   async 'the labels of metrics, and the limits of a histogram'(lend) {

@@ -7,7 +7,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { isRecord } from '../../../base/core/members.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { checkList } from '../../../base/core/options.js';
+import { checkLiveList } from '../../../base/core/options.js';
 import { systemClock, systemRandom } from '../../../base/core/system.js';
 import {
   backOffMs,
@@ -66,7 +66,7 @@ interface Platform {
 
 /** @throws InvalidOptionError */
 export function checkSeeds(seeds: readonly string[] | Readonly<Record<string, string>>): readonly string[] {
-  const addresses = isRecord(seeds) ? Object.values(seeds) : checkList('seeds', seeds, 'addresses');
+  const addresses = isRecord(seeds) ? Object.values(seeds) : checkLiveList('seeds', seeds, 'addresses');
   for (const address of addresses) parseAddress('seeds', address);
   return addresses;
 }

@@ -4,7 +4,7 @@ import { isPlain } from '../../../base/core/is-plain.js';
 import {
   checkBoolean,
   checkFunction,
-  checkList,
+  checkLiveList,
   checkNumber,
   checkOptionKeys,
   checkOptions,
@@ -341,7 +341,7 @@ function checkErrorClasses(errors: Required<SagaErrorKeys>['errors']): Required<
   const hasKeys = Boolean(errors) && isPlain(errors);
   const classes = hasKeys
     ? Object.values(errors)
-    : checkList('errors', errors as readonly never[], 'classes of errors');
+    : checkLiveList('errors', errors as readonly never[], 'classes of errors');
   if (!classes.every((errorClass) => typeof errorClass === 'function' && errorClass.prototype instanceof Error))
     throw new InvalidOptionError('errors', errors, 'an object or a list of classes that extend Error');
   const keys = hasKeys ? Object.keys(errors) : errorKeys.get(errors);

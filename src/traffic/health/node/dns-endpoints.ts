@@ -186,6 +186,7 @@ export class DnsEndpoints implements EndpointSource {
   /** @internal */
   [Symbol.asyncIterator](follower: Follower | undefined): this;
   [Symbol.asyncIterator](follower?: Follower): this {
+    if (this.next !== DnsEndpoints.prototype.next) return this; // Compatibility: a subclass can override `next`.
     return viewFor(this, this.#feed[Symbol.asyncIterator](follower));
   }
 

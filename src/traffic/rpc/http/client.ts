@@ -2,7 +2,13 @@
 import { isOwnTimeout, withCallerStack } from '../../../base/core/caller-stack.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import {
+  checkFunction,
+  checkLiveList,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+} from '../../../base/core/options.js';
 import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { warnOnce } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
@@ -107,7 +113,7 @@ export function httpClient(options: HttpClientOptions): HttpClient {
   const negotiation = new Negotiation(codecs, clock);
   const sender: SendSettings = { fetch, prefix, clock, negotiation, common: { type, input: common, output: common } };
   const settings = {
-    middleware: checkList('middleware', options.middleware ?? [], 'functions'),
+    middleware: checkLiveList('middleware', options.middleware ?? [], 'functions'),
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false }),
   };
   return {
