@@ -5,10 +5,11 @@
 import { sharedSymbol } from '../../base/core/copies.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { ERRORS } from '../../base/core/error-table.js';
-import { hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
+import { hasBrand, isQuorateError, type Outcome, type QuorateError } from '../../base/core/errors.js';
 import {
   afterUserCode,
   isCallResult,
+  isDefiniteRefusal,
   isUsersOwn,
   markCallResult,
   markRefusal,
@@ -41,11 +42,12 @@ export function isCallError(error: unknown, code: string): boolean {
 
 /**
  * Whether a handler or middleware has only passed on the error of another part, such as a store. The server reports
- * such an error, and does not send its message, which may name internal addresses.
+ * such an error, and does not send its message, which may name internal addresses. The refusal of another handler or of
+ * a state's command does not count, because its message was written for callers.
  */
 export function isDependencyError(error: unknown, hasBegun: boolean): boolean {
   if (!isQuorateError(error) || INCOMING in error) return false;
-  if (isCallResult(error)) return true;
+  if (isCallResult(error)) return !hasBrand(error, 'RequestError') || meaningOf(error).fault === 'server';
   if (isUsersOwn(error) || error instanceof RequestError || !Object.hasOwn(ERRORS, error.code)) return false;
   // Before the handler, limits, breakers and the server's own checks refuse calls on purpose.
   const { kind } = meaningOf(error);
@@ -72,7 +74,8 @@ function errorOfHandler(error: QuorateError): QuorateError {
   if (OUTGOING in error) {
     const code = originalCodeOf(error);
     const options = { outcome: 'unknown', cause: error, details: { code }, retryAfterMs: retryAfterOf(error) } as const;
-    return new RequestError('dependency-failed', `a nested call failed (${code})`, options);
+    const message = code === error.code ? `a nested call failed (${code}): ${error.message}` : error.message;
+    return new RequestError('dependency-failed', message, options);
   }
   return hasBrand(error, 'RequestError') ? afterUserCode(error) : withUnknownOutcome(error);
 }
@@ -103,6 +106,15 @@ export function errorForCaller(error: unknown, hasBegun: boolean): QuorateError 
     new RequestError(code, message, options),
     hasBrand(converted, 'RequestError') && refusalField(converted).refused,
   );
+}
+
+/**
+ * The outcome that an HTTP or gRPC response states. Compatibility: the clients of 1.0.0 take any `unknown` for a
+ * failure of the server. So this library's clients get a passed-on refusal as `failed`, as they do over a transport,
+ * and newer ones correct it by the field `refused`.
+ */
+export function statedOutcome(error: QuorateError, isOwnClient: boolean): Outcome {
+  return isOwnClient && isDefiniteRefusal(error) && meaningOf(error).fault !== 'server' ? 'failed' : error.outcome;
 }
 
 /** The error that logs, metrics and spans record for a cancelled call. */

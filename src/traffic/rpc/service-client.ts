@@ -3,7 +3,7 @@
  * call and validates the output.
  */
 import { unpackTypes } from '../../base/codec/value-types.js';
-import { ClosedError, InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
+import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { createWarnOnce, redirectWarnings, type WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/callback-results.js';
@@ -165,11 +165,7 @@ async function* itemsOf(
   const opened = new Promise<AsyncIterable<unknown>>((onItems, reject) => {
     const reader = { onItems, done: consumed.promise };
     ended = withAnySignal(signals, (signal) => begin(input, { ...options, signal }, reader));
-    ended.catch((error: unknown) => {
-      // The call's own timeout discards buffered items. An error from the server is thrown after them.
-      if (error instanceof TimeoutError) controller.abort(error);
-      reject(error);
-    });
+    ended.catch(reject);
   });
   try {
     yield* checkedItems(await opened, schema, 'output', signals);

@@ -93,9 +93,14 @@ const retryInfo = /* @__PURE__ */ messageCodec<RetryInfo>({
  * @param path - `service/method` as the caller named it
  * @param maxDetailBytes - larger details are left out, and the message says so
  */
-export function statusOf(error: QuorateError, path: string, maxDetailBytes = Infinity): GrpcStatus {
+export function statusOf(
+  error: QuorateError,
+  path: string,
+  maxDetailBytes = Infinity,
+  outcome = error.outcome,
+): GrpcStatus {
   // Convert to strings, because JavaScript handlers can put any value in these fields.
-  const [code, message, { outcome }] = [String(error.code), String(error.message), error];
+  const [code, message] = [String(error.code), String(error.message)];
   const { text, messages, isLeftOut } = writeDetails((error as RequestError).details, maxDetailBytes);
   const fields = {
     code,
@@ -160,13 +165,14 @@ export function errorOfStatus({ code: number, message, details: all }: GrpcStatu
   const details = text === undefined ? undefined : tryOrUndefined((): unknown => JSON.parse(text));
   const [name, defaultCode] = STATUSES[number > 0 && number < STATUSES.length ? number : UNKNOWN]!;
   const ownInfo = quorateInfo?.get('method') === path ? quorateInfo : undefined;
+  const isPassedOn = ownInfo?.get('refused') === 'true';
   const errorCode = quorateInfo?.get('code') ?? defaultCode;
   const error = new RequestError(errorCode, message || `the server answered ${name.toUpperCase()}`, {
-    outcome: ownInfo?.get('outcome') === 'failed' ? 'failed' : 'unknown',
+    outcome: ownInfo?.get('outcome') === 'failed' && !isPassedOn ? 'failed' : 'unknown',
     details: details ?? (protobuf.length > 0 ? { protobuf } : undefined),
     retryAfterMs,
   });
-  return markRefusal(error, ownInfo?.get('refused') === 'true');
+  return markRefusal(error, isPassedOn);
 }
 
 function quorateInfoOf({ type, value }: StatusDetail): ReadonlyMap<string | undefined, string | undefined> | undefined {

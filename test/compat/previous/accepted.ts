@@ -344,15 +344,6 @@ export const ACCEPTED: readonly Accepted[] = [
     })),
   },
   {
-    reason: 'internal or wording',
-    change: "The message of `dependency-failed` no longer includes the nested call's message.",
-    tests: [1, 2, 3].map((hops) => ({
-      file: 'traffic/rpc/what-the-caller-got.test.ts',
-      name: `an error from a nested call reaches the caller through ${hops} services as \`dependency-failed\`, with its code in \`details\``,
-      failsWith: 'a nested call failed (sold-',
-    })),
-  },
-  {
     reason: 'warns less',
     change: 'A node whose journal was closed first reports that, instead of ending the process with an uncaught error.',
     tests: [

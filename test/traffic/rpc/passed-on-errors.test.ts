@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { markCallResult } from '../../../src/base/core/outcome.js';
 import { memoryStore } from '../../../src/entries/coordination.js';
@@ -16,8 +18,10 @@ import {
   type RpcServerOptions,
 } from '../../../src/entries/rpc.js';
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
+import { httpHandler } from '../../../src/entries/rpc/http.js';
 import { FinalError } from '../../../src/entries/transaction.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { envelope } from '../../../src/traffic/rpc/envelopes.js';
 import { errorForCaller, isCallError, markCallError } from '../../../src/traffic/rpc/errors.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { TRANSPORTS } from './promises/transports.js';
@@ -34,7 +38,7 @@ const errorOf = (call: Promise<unknown>) =>
 /** A nested request that its peer refuses. */
 async function refusedRequest(): Promise<never> {
   const network = new MemoryNetwork();
-  const handler = () => Promise.reject(new RequestError('sold-out', SECRET, { details: { left: 0 } }));
+  const handler = () => Promise.reject(new RequestError('sold-out', 'none is left', { details: { left: 0 } }));
   await using _ = openRequests(network.transport('stock').channel('c'), { handler });
   await using requests = openRequests(network.transport('shop').channel('c'));
   return (await requests.request('stock', null)) as never;
@@ -64,8 +68,18 @@ describe.each(['TCP', 'fetch', 'gRPC'])('over %s', (protocol) => {
     const { buy, handler, reported } = await start(protocol, refusedRequest);
     const error = await errorOf(new Retry({ idempotent: true, backoffMs: 0 }).run(() => buy()));
     expect(error).toMatchObject({ code: 'sold-out', outcome: 'unknown', details: { left: 0 } });
-    expect([httpStatusOf(error), handler.mock.calls.length, reported()]).toEqual([422, 1, [SECRET]]);
-    expect(error.message).not.toContain(SECRET);
+    expect([httpStatusOf(error), handler.mock.calls.length, reported()]).toEqual([422, 1, []]);
+  });
+
+  it('a passed-on refusal keeps its message, and is not reported', async () => {
+    const { buy, reported } = await start(protocol, refusedRequest);
+    expect([(await errorOf(buy())).message, reported()]).toEqual(['none is left', []]);
+  });
+
+  it("hides and reports the message of a nested server's outage", async () => {
+    const nested = () => Promise.reject(markCallResult(new RequestError('unavailable', SECRET)));
+    const { buy, reported } = await start(protocol, nested);
+    expect([(await errorOf(buy())).message.includes(SECRET), reported()]).toEqual([false, [SECRET]]);
   });
 
   it("another part's error keeps its code, and its message goes only to `onError`", async () => {
@@ -156,9 +170,37 @@ describe('an RPC server', () => {
     const call = () => errorOf(buy(undefined, { metadata: { 'idempotency-key': 'order-7' } }));
     for (const error of [await call(), await call()]) {
       expect([error.code, error.outcome, httpStatusOf(error)]).toEqual(['sold-out', 'unknown', 422]);
-      expect(error.message).not.toContain(SECRET);
+      expect(error.message).toBe('none is left');
     }
     expect(handler).toHaveBeenCalledOnce();
+  });
+});
+
+describe('the response to a passed-on refusal', () => {
+  const serve = () => rpcServer({ services: [implement(shop, { buy: refusedRequest, list: () => [] })] });
+
+  it.each([
+    ['`httpClient`, whose version 1.0.0 needs that', { accept: 'application/json', 'timeout-ms': '5000' }, 'failed'],
+    ['another HTTP client', { accept: 'application/json' }, 'unknown'],
+  ])('has the matching outcome for %s', async (_, headers, outcome) => {
+    const response = await httpHandler(serve())(new Request('http://shop/shop/buy', { method: 'POST', headers }));
+    expect([response.status, response.headers.get('quorate-error')]).toEqual([422, `sold-out; ${outcome}`]);
+    expect(await response.json()).toMatchObject({ outcome });
+  });
+
+  it.each([
+    ['grpc-node-quorate', 'failed'],
+    ['grpc-go/1.60.0', 'unknown'],
+  ])('has the matching outcome for the gRPC client %s', async (agent, outcome) => {
+    await using grpc = await openGrpcServer(serve(), { listen: { host: '127.0.0.1', port: 0 } });
+    const session = connectHttp2(`http://127.0.0.1:${grpc.port}`);
+    const headers = { ':method': 'POST', ':path': '/shop/buy', 'content-type': 'application/grpc+json' };
+    const call = session.request({ ...headers, 'user-agent': agent }).end(envelope(0, Buffer.from('null')));
+    const [trailers] = (await once(call, 'response')) as [Record<string, string>];
+    session.destroy();
+    expect(Buffer.from(trailers['grpc-status-details-bin']!, 'base64').toString()).toMatch(
+      RegExp(`outcome..${outcome}`, 's'),
+    );
   });
 });
 

@@ -88,11 +88,12 @@ describe.each(Object.entries(protocols))('%s', (name, open) => {
 
     it("rejects with `timeout`, and aborts the handler's signal", async () => {
       const { client, idle } = await serve({ one: (_, context) => aborted(context) });
+      await client.none(); // connects
       await expect(client.one(1, { timeoutMs: 100 })).rejects.toMatchObject({ code: 'timeout' });
       await idle();
     });
 
-    it.runIf(hasClient)('yields no buffered item after a stream has timed out', async () => {
+    it.runIf(hasClient)('throws `timeout` from a stream, over a transport after the buffered items', async () => {
       const { client, idle } = await serve({
         async *down(_, context) {
           yield* NUMBERS;
@@ -104,7 +105,10 @@ describe.each(Object.entries(protocols))('%s', (name, open) => {
       await items.next();
       await idle();
       await client.one(1); // arrives after the end of the stream
-      await expect(items.next()).rejects.toMatchObject({ code: 'timeout' });
+      expect(await drain(items)).toMatchObject({
+        ...(name === 'transport' && { items: NUMBERS.slice(1) }),
+        error: { code: 'timeout' },
+      });
     });
   });
 

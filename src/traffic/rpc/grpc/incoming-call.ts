@@ -3,7 +3,7 @@ import { isNativePromise } from '../../../base/core/realms.js';
 import { SMALL_BYTES } from '../budget.js';
 import { PROTOBUF_TYPE, unsupportedTypeError, type MethodCodecs } from '../codecs.js';
 import { streamsInput } from '../contract.js';
-import { cancelledError, toPublicError } from '../errors.js';
+import { cancelledError, statedOutcome, toPublicError } from '../errors.js';
 import { checkedFields, metadataOf, validOrEmpty, withMetadata } from '../header-metadata.js';
 import { CALL_ENDED_ERROR, IncomingCall, type ServerResources } from '../incoming-call.js';
 import { checkEncoding, readSingleMessage } from '../message-reader.js';
@@ -145,10 +145,9 @@ export class GrpcCall extends IncomingCall {
   protected sendError(error: unknown): void {
     if (this.#isDisconnected) return;
     const [headers, customTrailers] = [this.answerMetadata.headers, this.answerMetadata.trailers].map(validOrEmpty);
-    const trailers = withMetadata(
-      statusFields(statusOf(toPublicError(error), this.path, MAX_DETAIL_BYTES)),
-      customTrailers!,
-    );
+    const publicError = toPublicError(error);
+    const status = statusOf(publicError, this.path, MAX_DETAIL_BYTES, statedOutcome(publicError, !this.isForeign));
+    const trailers = withMetadata(statusFields(status), customTrailers!);
     if (Object.keys(headers!).length > 0 || this.cookies !== undefined) this.#respond(headers);
     if (this.#stream.headersSent) return this.#finish(trailers, this.writing);
     if (this.isOpen) this.#stream.respond({ ...this.#responseHeaders(), ...trailers }, { endStream: true });
