@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { defineConfig, type DefaultTheme } from 'vitepress';
+import { defineConfig } from 'vitepress';
 import { slugify } from '../../scripts/guides/manual.js';
-import { parseKeywords, ranking, searchableCodesOf, searchableOf, stem, tokenize } from '../../scripts/site/search.js';
+import { searchEngine, searchOptions } from '../../scripts/site/search.js';
 import { readApiIndex } from './api-index.js';
 import { linkToApi } from './api-links.js';
 import { sidebars } from './sidebars.js';
@@ -10,24 +10,6 @@ import { sidebars } from './sidebars.js';
 const base = process.env['SITE_BASE'] ?? '/';
 const index = readApiIndex();
 const fromFolder = readFileSync('docs/.vitepress/from-folder.js', 'utf8');
-const keywords = parseKeywords(readFileSync('docs/.vitepress/keywords.yaml', 'utf8'));
-
-const indexing = {
-  fields: ['title', 'titles', 'text', 'keywords'],
-  extractField: (section: Record<string, string>, field: string): string =>
-    (field === 'keywords' ? keywords.get(section['id']!) : section[field]) ?? '',
-  tokenize,
-  processTerm: stem,
-};
-
-const search: DefaultTheme.LocalSearchOptions = {
-  detailedView: true,
-  _render: (source, page, markdown) =>
-    page.relativePath.startsWith('api/')
-      ? searchableOf(source)
-      : markdown.render(source, page) + searchableCodesOf(source),
-  miniSearch: { options: indexing, searchOptions: ranking },
-};
 
 export default defineConfig({
   title: 'quorate',
@@ -46,7 +28,10 @@ export default defineConfig({
     attrs: { disable: true },
     config: (markdown) => linkToApi(markdown, index, base),
   },
-  vite: { build: { chunkSizeWarningLimit: 8000 } }, // the index of the search, which is loaded when it is used
+  vite: {
+    plugins: [searchEngine],
+    build: { chunkSizeWarningLimit: 8000 }, // the index of the search, which is loaded when it is used
+  },
   themeConfig: {
     logo: '/logo.svg',
     nav: [
@@ -57,7 +42,7 @@ export default defineConfig({
     ],
     sidebar: sidebars(index),
     outline: [2, 3],
-    search: { provider: 'local', options: search },
+    search: { provider: 'local', options: searchOptions(base) },
     footer: { message: 'MIT licence' },
   },
 });

@@ -1,4 +1,4 @@
-# Other names for the topic of a section, mostly from etcd, Envoy, BullMQ and Temporal. The site's search ranks them
+# Other names for the topic of a section, mostly from etcd, Envoy, BullMQ and Temporal. Both searches rank them
 # like its heading. The keys are a guide and an anchor; `top` is the guide's introduction.
 
 app:
@@ -14,14 +14,19 @@ balancer:
   route-by-key-with-consistent-hashing: hash policy, ring hash, Maglev, original client IP
   let-servers-set-their-weights: client-side weighted round robin, load reporting
   pitfalls: no healthy upstream
+cache:
+  top: distributed cache, memoization, eviction
 choosing:
   when-to-use-something-else: comparison, alternatives, versus
 codec:
   top: encoding, data converter
+commit:
+  top: 2PC, 3PC, two-phase commit, XA
 config:
   configuration-sources: configuration file, environment variables, flags
   hot-reload: runtime configuration
 coordination:
+  top: key-value store, KV
   how-it-works: data model, key-value API, put, read, write and delete keys, mod revision, keyspace
   update-a-key-with-compare-and-swap: CAS, conditional write, optimistic locking, atomic counter
   multi-key-transactions: txn, read a past version of a key, historical reads, transactional write
@@ -32,6 +37,7 @@ coordination:
   limits: space quota, storage size limit, request size limit, system limits
   history-compaction: auto compaction, compacted revisions, maintenance, MVCC
 core:
+  errors: error handling, exceptions
   background-errors-and-logging: logger
   graceful-shutdown: worker shutdown, SIGTERM
 disasters/full-disk:
@@ -125,7 +131,7 @@ layers:
   connection-limits-and-queues: max connections, max pending requests, max requests, circuit breaker thresholds, upstream overflow
   sticky-sessions: stateful session, session affinity, cookie, strong stickiness
 locks:
-  top: distributed lock, mutex, unlock
+  top: distributed lock, mutex, unlock, Redlock
   leader-election: campaign, resign, elect
   semaphores-and-read-write-locks: RWMutex
 metrics:
@@ -133,13 +139,14 @@ metrics:
   monitor-a-cluster-member: cluster statistics
   opentelemetry: distributed tracing, telemetry, trace context propagation
 operations:
+  top: command line, CLI
   start-a-cluster: clustering, static bootstrap, initial cluster
-  cluster-commands-and-their-api: member list, member add, member remove, cluster status, endpoint status, move leader
+  cluster-commands-and-their-api: member list, member add, member remove, add a member, remove a member, cluster status, endpoint status, move leader
 production:
   top: going to production, deployment, best practices
   capacity-planning: hardware recommendations, sizing, memory usage
 raft:
-  what-is-guaranteed: leader failure, network partition, failure tolerance, follower failure
+  what-is-guaranteed: leader failure, network partition, split brain, failure tolerance, follower failure
   linearizable-reads: ReadIndex, lease reads, serializable reads, stale reads
 raft-operating:
   monitoring: slow disk, applied index, frequent leader elections, term
@@ -182,11 +189,13 @@ storage:
   top: write-ahead log (WAL), persistence
   encryption: encryption at rest
   file-layout-and-permissions: data directory, storage files
+stream:
+  top: pub/sub, publish and subscribe, message broker, topics, event bus
 tcp-proxy:
   how-it-works: half-close, TLS passthrough
   fail-over-to-a-standby: close connections on host health failure
 transactions:
-  top: orchestration
+  top: orchestration, compensation, rollback
   how-durable-execution-works: workflow definition, workflow execution, start a workflow, workflow id, workflow result, activities, event history, workflow replay
   wait-for-an-event-with-reminders: send a signal, signal handler, wait condition, human in the loop, asynchronous activity completion, message passing
   step-activity-timeouts-and-a-fallback-provider: schedule-to-close

@@ -5,7 +5,6 @@ import { dirname, join, posix } from 'node:path';
 import { Command } from 'commander';
 import { withNarrowCode } from './code.js';
 import { buildPlayground } from './playground.js';
-import { withCodeAnchors } from './search.js';
 
 const SITE = 'docs/site';
 /** Where all pages are gathered for VitePress. */
@@ -64,6 +63,11 @@ function copyPage(file: string): void {
   const copy = join(PAGES, sitePathOf(file));
   mkdirSync(dirname(copy), { recursive: true });
   writeFileSync(copy, file === 'docs/guide/errors.md' ? withCodeAnchors(text) : text);
+}
+
+/** Gives each row of the error codes guide an anchor, so that a search can lead to it. */
+function withCodeAnchors(markdown: string): string {
+  return markdown.replace(/^\| `([a-z-]+)`/gm, '| <a id="code-$1"></a> `$1`');
 }
 
 function run(...command: readonly string[]): void {

@@ -1,94 +1,56 @@
-/** What the site's search indexes, and how it ranks. The full text of the API pages would be too large to load. */
-import { readFileSync } from 'node:fs';
-import { parse } from 'yaml';
-import { slugify } from '../guides/manual.js';
+/** Puts the search of `scripts/search` behind the site's search box, and adds the error codes to it. */
+import { existsSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { DefaultTheme, Plugin } from 'vitepress';
+import { entryOfSection, type Entry } from '../search/entries.js';
+import { readSections } from '../search/sections.js';
+import { indexOptions } from '../search/terms.js';
 
-/** Matches a member's heading, or the first cell of a table row with its optional anchor. */
-const NAME = /^### (?<heading>.+)|^\| (?:<a id="(?<id>[^"]+)"><\/a> )?[*~]*`(?<cell>[\w.-]+)\??`/gm;
+/** The entries of the API pages, by address. Only the build has this file, which `plugin.js` writes. */
+const NAMES = 'docs/.vitepress/pages/api/search.json';
+/** The weight of a page that is neither a guide nor part of the reference, such as a design decision. */
+const OTHER_WEIGHT = 0.5;
 
-/**
- * The page's title, error codes, first paragraph and members, as the HTML that VitePress splits into search results.
- */
-export function searchableOf(markdown: string): string {
-  const text = markdown.replace(/^```[^]*?^```$|<div[^]*?<\/div>/gm, '').replace(/\\|~~/g, '');
-  const [first = '', ...blocks] = text.trim().split(/\n{2,}/);
-  const name = first.replace('# ', '');
-  const codes = Array.from(text.matchAll(/^[^|\n]*\bCode `([a-z-]+)`/gm), ([, code]) => `(${code})`);
-  const words = [blocks.find((block) => /^[^#|]/.test(block))?.replace(/\]\([^)]*\)|[<>]/g, ' ')];
-  const members = new Map<string, string>(); // by anchor, since the index refuses two results with one address
-  for (const { groups: { heading, id, cell = '' } = {} } of text.matchAll(NAME)) {
-    const anchor = heading === undefined ? id : slugify(heading);
-    if (anchor === undefined || anchor === slugify(name) || members.has(anchor)) words.push(heading ?? cell);
-    else members.set(anchor, heading ?? cell);
-  }
-  return [
-    result('h1', [name, ...codes].join(' '), slugify(name)) + words.join(' '),
-    ...Array.from(members, ([anchor, title]) => result('h2', title, anchor)),
-  ].join('\n');
-}
-
-/** Gives each row of the error codes guide an anchor, so that a search can lead to it. */
-export function withCodeAnchors(markdown: string): string {
-  return markdown.replace(/^\| `([a-z-]+)`/gm, '| <a id="code-$1"></a> `$1`');
-}
-
-/** A search result for each error code that has an anchor. */
-export function searchableCodesOf(markdown: string): string {
-  const anchors = markdown.matchAll(/<a id="(code-([a-z-]+))">/g);
-  return Array.from(anchors, ([, anchor, code]) => result('h2', code!, anchor!)).join('\n');
-}
-
-/** The keywords of each section in `keywords.yaml`, by the section's address. Throws if a heading does not exist. */
-export function parseKeywords(yaml: string): Map<string, string> {
-  const keywords = new Map<string, string>();
-  for (const [guide, sections] of Object.entries(parse(yaml) as Record<string, Record<string, string>>)) {
-    const headings = readFileSync(`docs/guide/${guide}.md`, 'utf8').match(/(?<=^#+ ).+/gm) ?? [];
-    const anchors = headings.map(slugify);
-    for (const [section, words] of Object.entries(sections)) {
-      const anchor = section === 'top' ? anchors[0]! : section;
-      if (!anchors.includes(anchor)) throw new Error(`${guide}.md has no heading #${anchor}; update keywords.yaml`);
-      keywords.set(`/guide/${guide}.html#${anchor}`, words);
-    }
-  }
-  return keywords;
-}
-
-/** Favours guides, except those that mention every topic, and an export or error code whose whole name matches. */
-export const ranking = {
-  boost: { title: 3, keywords: 3, text: 2, titles: 1 },
-  bm25: { k: 1.2, b: 0.3, d: 0.5 }, // a low b, since thousands of empty API entries make every section look long
-  boostDocument: (id: string, term: string): number => {
-    const name = (/#code-(.+)/.exec(id) ?? /^\/api\/.*\/(\w+)\.html#\1$/i.exec(id))?.[1];
-    // The suffix that `stem` removed.
-    const ending = name?.toLowerCase().startsWith(term) ? name.slice(term.length) : undefined;
-    if (ending !== undefined && /^(e|e?s|ed|ings?)?$/.test(ending)) return id.includes('#code-') ? 8 : 3;
-    return /^\/guide\/(?!errors|how-it-is-tested)/.test(id) ? 3 : 1;
-  },
+/** VitePress has no option for ranking the results of a query as a whole. */
+export const searchEngine: Plugin = {
+  name: 'search-engine',
+  enforce: 'pre',
+  resolveId: (id, importer) =>
+    id === 'minisearch' && importer?.includes('VPLocalSearchBox') ? resolve('scripts/search/query.js') : undefined,
 };
 
-/**
- * Splits text into words. A hyphenated word, such as an error code, counts both whole and in parts. So does a camelCase
- * name, except in body text. VitePress sends this function's source to the browser.
- */
-export function tokenize(text: string, field?: string): string[] {
-  const words = text.split(/[\s\p{P}]+/u);
-  const parts = field === 'text' ? [] : words.map((word) => word.split(/(?<=[a-z])(?=[A-Z][a-z])/));
-  return [...words, ...parts.filter(({ length }) => length > 1).flat(), ...(text.match(/\w+(?:-\w+)+/g) ?? [])];
+/** @param base the path under which the site is served */
+export function searchOptions(base: string): DefaultTheme.LocalSearchOptions {
+  const names = existsSync(NAMES) ? (JSON.parse(readFileSync(NAMES, 'utf8')) as [string, Entry][]) : [];
+  const sections = readSections().map(
+    (section) => [`${section.guide.path.replace(/md$/, 'html')}#${section.anchor}`, entryOfSection(section)] as const,
+  );
+  // Of two entries with one address, the first is kept.
+  const entries = new Map([...names, ...sections].reverse());
+  const addresses = [...entries.keys()];
+  const extractField = (found: { id: string; title: string }, field: string): string => {
+    const entry = entries.get(found.id.slice(base.length).replace('/#', '/index.html#')) ?? entryOfOther(found);
+    return ({ ...found, ...entry } as Record<string, unknown>)[field] as string;
+  };
+  return {
+    detailedView: true,
+    _render(source, page, markdown) {
+      const prefix = page.relativePath.replace(/md$/, 'html#');
+      if (prefix.startsWith('api/'))
+        return headings(addresses.flatMap((address) => (address.startsWith(prefix) ? address.split('#')[1]! : [])));
+      return markdown.render(source, page) + headings(source.match(/(?<=<a id=")code-[a-z-]+/g) ?? []);
+    },
+    miniSearch: { options: { ...indexOptions, extractField } },
+  };
 }
 
-/**
- * Removes common endings, so that "debouncing" finds "debounce", and drops stop words. VitePress sends this function's
- * source to the browser, so it cannot use a library.
- */
-export function stem(word: string): string | null {
-  if (/^(a|an|and|by|for|how|in|is|of|on|the|to|what|with)$/i.test(word)) return null;
-  return word
-    .toLowerCase()
-    .replace(/(?<=\w{3})ie[sd]$/, 'y')
-    .replace(/(?<=\w{4})(ings?|e[sd]?)$|(?<=\w{2}[^s])s$/, '');
+function entryOfOther({ id, title }: { id: string; title: string }): Partial<Entry> {
+  const code = /#code-(.+)/.exec(id)?.[1];
+  if (code === undefined) return { phrases: title, weight: OTHER_WEIGHT };
+  return { title: code, identifiers: code, family: id, weight: OTHER_WEIGHT };
 }
 
-/** Ends with a newline, because VitePress skips a heading with nothing after it. */
-function result(tag: string, title: string, anchor: string): string {
-  return `<${tag}>${title}<a href="#${anchor}"></a></${tag}>\n`;
+/** The HTML that VitePress splits into one result for each anchor. It skips a heading with nothing after it. */
+function headings(anchors: readonly string[]): string {
+  return anchors.map((anchor) => `<h2>${anchor}<a href="#${anchor}"></a></h2>\n`).join('');
 }

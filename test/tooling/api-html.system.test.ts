@@ -1,8 +1,10 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Application, IndexEvent, TSConfigReader } from 'typedoc';
+import { inflateSync } from 'node:zlib';
+import { Application, TSConfigReader } from 'typedoc';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import engine from '../../scripts/search/query.js';
 import options from '../../typedoc.config.js';
 
 /** Has the names of `quorate/raft`, so that the real guides apply. */
@@ -29,7 +31,6 @@ export declare function seed(): void;
 
 const folder = mkdtempSync(join(tmpdir(), 'api-html-'));
 const page = (path: string): string => readFileSync(join(folder, 'out', `${path}.html`), 'utf8');
-let index: IndexEvent;
 
 beforeAll(async () => {
   const tsconfig = join(folder, 'tsconfig.json');
@@ -46,7 +47,6 @@ beforeAll(async () => {
     out: join(folder, 'out'),
   };
   const app = await Application.bootstrapWithPlugins(settings, [new TSConfigReader()]);
-  app.renderer.on(IndexEvent.PREPARE_INDEX, (event) => (index = event));
   await app.generateOutputs((await app.convert())!);
 }, 60_000);
 
@@ -54,9 +54,16 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-function searchResult(name: string): { boost: number; fields: Record<string, string> } {
-  const at = index.searchResults.findIndex((result) => result.name === name);
-  return { boost: index.searchResults[at]!.relevanceBoost!, fields: index.searchFields[at]! };
+function readSearchData(): { rows: { name: string; parent?: string; url: string }[]; index: string } {
+  const [, base64 = ''] = readFileSync(join(folder, 'out/assets/search.js'), 'utf8').split('"');
+  return JSON.parse(inflateSync(Buffer.from(base64, 'base64')).toString()) as ReturnType<typeof readSearchData>;
+}
+
+/** The addresses of the results, best first. */
+function search(query: string): string[] {
+  const { rows, index } = readSearchData();
+  const results = engine.loadJSON(index).search(query);
+  return results.map(({ id }) => rows[Number(id)]!.url);
 }
 
 it('a class page links to its guide, which is a page of the reference', () => {
@@ -78,27 +85,37 @@ it.each(['raft', 'root'])('the page of the module %s marks a machine for the vis
 });
 
 it('the search has each name once, and no machine, inner or deprecated name', () => {
-  expect(index.searchFields.map(({ qualified }) => qualified).sort()).toEqual([
-    'Raft',
-    'RaftNode',
-    'RaftNode.open',
-    'RaftNode.propose',
-    'RaftNodeEvents',
-    'RaftNodeEvents.leader',
-    'RaftNodeOptions',
-    'RaftNodeOptions.journal',
-    'RaftNodeOptions.members',
-    'RaftNodeOptions.rarelyUsed',
-    'raft',
-    'root',
+  const names = readSearchData().rows.filter(({ parent }) => parent !== undefined);
+  expect(names.map(({ parent, name }) => `${parent}.${name}`).sort()).toEqual([
+    '.raft',
+    '.root',
+    'raft.RaftNode',
+    'raft.RaftNode.open',
+    'raft.RaftNode.propose',
+    'raft.RaftNodeEvents',
+    'raft.RaftNodeEvents.leader',
+    'raft.RaftNodeOptions',
+    'raft.RaftNodeOptions.journal',
+    'raft.RaftNodeOptions.members',
+    'raft.RaftNodeOptions.rarelyUsed',
   ]);
 });
 
-it('the search finds a class by the headings of the sections that use it', () => {
-  expect(searchResult('RaftNode').fields['topics']).toContain('a replicated log');
+it.each([
+  ['RaftNode', 'classes/raft.RaftNode.html'],
+  ['RaftNode.open', 'classes/raft.RaftNode.html#open'],
+  ['node.propose', 'classes/raft.RaftNode.html#propose'],
+  ['rarelyUsed', 'interfaces/raft.RaftNodeOptions.html#rarelyused'],
+  ['quorate/raft', 'modules/raft.html'],
+  ['stale reads', 'documents/Raft.html#linearizable-reads'],
+])('the first result for %s is %s', (query, address) => {
+  expect(search(query)[0]).toBe(address);
 });
 
-it('the search ranks a class above its options type, a method and a property, in that order', () => {
-  const boosts = ['RaftNode', 'RaftNodeOptions', 'open', 'journal'].map((name) => searchResult(name).boost);
-  expect(boosts).toEqual([...new Set(boosts)].sort((a, b) => b - a));
+it('the search finds a class by the headings of the sections that use it', () => {
+  expect(search('replicated logs').slice(0, 3)).toContain('classes/raft.RaftNode.html');
+});
+
+it('the search ranks a class above its options type and its members', () => {
+  expect(search('node').find((address) => address.includes('RaftNode'))).toBe('classes/raft.RaftNode.html');
 });

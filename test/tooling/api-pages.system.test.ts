@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Application, TSConfigReader } from 'typedoc';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { searchableOf } from '../../scripts/site/search.js';
+import type { Entry } from '../../scripts/search/entries.js';
 import options from '../../typedoc.site.js';
 
 const SOURCE = `
@@ -37,6 +37,10 @@ export declare class Shop extends Base {
 export interface Cart { pay(): void }
 /** Nothing is left.\n\nCode \`sold-out\`. */
 export class SoldOutError extends Error {}
+/** @group Machine */
+export class ShopMachine {}
+/** Sells.\n@deprecated Use \`Shop\`. */
+export class Kiosk {}
 `;
 
 const folder = mkdtempSync(join(tmpdir(), 'api-pages-'));
@@ -82,16 +86,19 @@ it('the page of a type without a constructor shows its factory, and collapses lo
   expect(page('interfaces/Cart')).toMatch(/Returned by \[`Shop.cart\(\)`[^]*`owner`[^]*::: details 5 /);
 });
 
+function searchEntries(): [string, Entry][] {
+  return JSON.parse(readFileSync(join(folder, 'out/search.json'), 'utf8')) as [string, Entry][];
+}
+
 it.each([
-  ['an option', 'interfaces/ShopOptions', /<h2>waitMs<a href="#(property-)?waitms">/],
-  ['an option without a page', 'classes/Shop', /discount/],
-  ['a method', 'classes/Shop', /<h2>sell\(\)<a href="#sell">/],
-  ['an error code', 'classes/SoldOutError', /<h1>SoldOutError \(sold-out\)/],
-])('the search index has %s', (_, path, expected) => {
-  expect(searchableOf(page(path))).toMatch(expected);
+  ['an option', /interfaces\/ShopOptions.html#(property-)?waitms$/, 'ShopOptions.waitMs'],
+  ['an option without a page', /classes\/Shop.html#sell$/, 'discount'],
+  ['a method', /classes\/Shop.html#sell$/, 'Shop.sell'],
+  ['an error code', /classes\/SoldOutError.html#soldouterror$/, 'SoldOutError,sold-out'],
+])('the search index has %s', (_, address, expected) => {
+  expect(JSON.stringify(searchEntries().find(([other]) => address.test(other)))).toContain(expected);
 });
 
-it('the search index has no duplicate anchors', () => {
-  const html = searchableOf('# Lock\n\nLocks.\n\n### Constructor\n\n### Constructor\n\n### lock()\n');
-  expect(html.match(/#\w+/g)).toEqual(['#lock', '#constructor']);
+it('the search index has no machine, inner or deprecated name', () => {
+  expect(searchEntries().filter(([, { title }]) => /ShopMachine|Base|Kiosk/.test(title))).toEqual([]);
 });

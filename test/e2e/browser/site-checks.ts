@@ -41,6 +41,12 @@ export const siteChecks: Readonly<Record<string, Check>> = {
       await page.locator(`.results a[href^="${link}"]`).first().waitFor();
   },
 
+  async 'finds a qualified name first by search'(page) {
+    await page.getByRole('button', { name: 'Search' }).click();
+    await page.getByRole('searchbox').fill('RaftNode.open');
+    await page.locator('.results li:first-child a[href="/api/raft/classes/RaftNode.html#open"]').waitFor();
+  },
+
   async 'finds the standard terms by search'(page) {
     await page.getByRole('button', { name: 'Search' }).click();
     const guides = {
