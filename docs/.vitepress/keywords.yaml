@@ -30,7 +30,7 @@ coordination:
   how-it-works: data model, key-value API, put, read, write and delete keys, mod revision, keyspace
   update-a-key-with-compare-and-swap: CAS, conditional write, optimistic locking, atomic counter
   multi-key-transactions: txn, read a past version of a key, historical reads, transactional write
-  create-a-lease-and-attach-keys-to-it: grant lease, revoke lease, lease keepalive, time to live, key expiry
+  create-a-lease-and-attach-keys-to-it: leases, grant lease, revoke lease, lease keepalive, time to live, key expiry
   get-keys-by-prefix: range request, list keys, pagination
   watch-a-key-prefix: watch key changes, subscribe
   run-the-embedded-store-on-three-machines: embedding etcd
@@ -164,7 +164,7 @@ requirements:
   top: supported platforms, system requirements, compatibility
 resilience:
   retries: exponential backoff, jitter, retry budget, transient failures
-  circuit-breakers: half-open
+  circuit-breakers: half-open, failure threshold, error threshold percentage, reset timeout, opossum
   bulkheads-and-adaptive-concurrency-limits: gradient controller
   load-shedding: overload manager, admission control, client-side throttling, graceful degradation, brownout
 rpc-reference:

@@ -59,10 +59,10 @@ function examplesIn(project) {
 }
 
 /** Reads the source, because TypeDoc ignores tags inside an export list. @param {string} module */
-function deprecatedExports(module) {
+export function deprecatedExports(module) {
   const { source } = entries.find(({ name }) => name === `quorate/${module}`) ?? {};
   const text = source === undefined ? '' : readFileSync(source, 'utf8');
-  return Array.from(text.matchAll(/@deprecated internal \*\/\s+(?:type )?(\w+)/g), ([, name]) => name);
+  return Array.from(text.matchAll(/@deprecated internal \*\/\s+(?:type )?(?:\w+ as )?(\w+)/g), ([, name]) => name);
 }
 
 /**

@@ -22,7 +22,7 @@ const USE_CASES = {
   'keep my data when a machine fails': 'quorate/state',
   '100 requests a minute': 'quorate/resilience',
   'spread HTTP requests': 'quorate/http',
-  'if and only if my transaction commits': 'quorate/transaction',
+  'when my transaction commits': 'quorate/transaction',
 };
 
 /** Checks of the documentation site. Each starts on the home page and throws on failure. */
