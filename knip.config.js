@@ -30,7 +30,7 @@ export default {
       ],
       project: ['src/**/*.ts', 'test/**/*.ts', 'examples/**/*.ts', 'scripts/**/*.{ts,js,mjs,cjs}', '*.{ts,js}'],
       // Tests and scripts load or run them by name.
-      ignoreDependencies: ['yjs', '@automerge/automerge', 'typescript-least', 'vitepress', 'terser'],
+      ignoreDependencies: ['yjs', '@automerge/automerge', 'typescript-least', 'terser'],
     },
     bench: {
       entry: ['suites/*.ts', 'compare/release.js', 'proxy/{program.js,fetching.ts}'],
