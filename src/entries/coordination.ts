@@ -8,7 +8,7 @@ export { Barrier } from '../services/coordination/recipes/barrier.js';
 export type { StoreOptions } from '../services/coordination/background.js';
 export { createStore } from '../services/coordination/create-store.js';
 export type { LockOptions, LockRunOptions } from '../services/coordination/waits.js';
-export { Election } from '../services/coordination/recipes/election.js';
+export { Election, type ElectionRunOptions } from '../services/coordination/recipes/election.js';
 export type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../services/coordination/engine.js';
 export { StoredEntry, type Entry } from '../services/coordination/entry.js';
 export { unavailableError } from '../io/client/errors.js';

@@ -19,7 +19,7 @@ import { TermLoop } from './term-loop.js';
 const BETWEEN_TERMS_MS = 1000;
 
 /** Options of {@link Election.run}. */
-interface LeaderOptions extends CallOptions {
+export interface ElectionRunOptions extends CallOptions {
   /**
    * Whether the leader's signal aborts as soon as the store or its app begins to close, so that the work has 9 s to
    * stop. Otherwise it aborts after the tasks and jobs have drained, which may leave the work only a second. Leave it
@@ -87,7 +87,7 @@ export class Election {
    * @throws the signal's reason if the signal aborts, but only after the work has stopped and the leadership is
    * released; QuorateError for a failure that waiting cannot fix, such as a wrong password
    */
-  async run(work: (grant: Grant) => unknown, options: LeaderOptions = {}): Promise<void> {
+  async run(work: (grant: Grant) => unknown, options: ElectionRunOptions = {}): Promise<void> {
     checkFunction('work', work);
     const { store, logging } = this.#queue;
     checkOptionKeys('run', checkOptions('options', options), 'signal stopsFirst', logging);
