@@ -92,7 +92,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   readonly #retries: BackgroundRetries;
   readonly #resource: ResourceManager;
   readonly #recorder: DecisionRecorder | null;
-  readonly #calls: OpenCalls<string, OpenCall<CommitDecision>>;
+  /** The pending calls by transaction. A retry whose transaction already has a call gets a key of its own. */
+  readonly #calls: OpenCalls<string | symbol, OpenCall<CommitDecision>>;
   readonly #report: Report;
   /**
    * The results of `commit` calls since this node opened. {@link outcome} needs them, because the protocols do not
@@ -179,9 +180,9 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * @param participants - the nodes that take part
    * @throws InvalidOptionError
    * @throws QuorateError with outcome `failed` if this call did not start the commit. The code is `overloaded`,
-   * `closed`, or `commit-pending` if this node is already committing this transaction. With outcome `unknown`, the
-   * transaction may still commit. The code is then `timeout`, or `closed` or `node-failed` if the node stopped during
-   * the call, or `commit-unknown` if no node has a record of a `retry`
+   * `closed`, or, without `retry`, `commit-pending` if this node is already committing this transaction. With outcome
+   * `unknown`, the transaction may still commit. The code is then `timeout`, or `closed` or `node-failed` if the node
+   * stopped during the call, or `commit-unknown` if no node has a record of a `retry`
    */
   async commit(
     transaction: string,
@@ -198,7 +199,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       participants: checkParticipants(participants),
     } as const;
     const isRetry = checkBoolean('retry', options?.retry ?? false);
-    if (this.#calls.has(transaction)) throw pendingError(transaction);
+    if (!isRetry && this.#calls.has(transaction)) throw pendingError(transaction);
     const begin = (call: OpenCall<CommitDecision>): void => {
       if (isRetry) return this.#beginRetry(transaction, command.participants, call);
       this.#calls.add(transaction, call);
@@ -289,17 +290,18 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const { transport, clock } = this.#options;
     const ended = new AbortController();
     const { signal } = ended;
-    this.#calls.add(transaction, {
+    const key = this.#calls.has(transaction) ? Symbol(transaction) : transaction;
+    this.#calls.add(key, {
       deadline: call.deadline,
       resolve: (decision) => (ended.abort(), call.resolve(decision)),
       reject: (reason) => (ended.abort(), call.reject(reason)),
     });
-    const ask = (id: NodeId): Promise<KnownOutcome> =>
-      id === transport.id
-        ? this.#knownOutcome(transaction)
-        : askForOutcome(this.#operatorRequests!, id, transaction, signal);
+    const ask = async (id: NodeId): Promise<KnownOutcome> => {
+      if (id !== transport.id) return askForOutcome(this.#operatorRequests!, id, transaction, signal);
+      return key !== transaction && this.#calls.has(transaction) ? 'pending' : this.#knownOutcome(transaction);
+    };
     // Once this call has ended, a later call may wait under the same name.
-    const takeCall = () => (signal.aborted ? undefined : this.#calls.take(transaction));
+    const takeCall = () => (signal.aborted ? undefined : this.#calls.take(key));
     searchOutcome({ transaction, nodes: new Set([transport.id, ...participants]), clock, signal, ask }).then(
       (decision) => takeCall()?.resolve(decision),
       (error: unknown) => takeCall()?.reject(error),

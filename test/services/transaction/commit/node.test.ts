@@ -48,6 +48,19 @@ describe.each(protocols)('a CommitNode running %s', (_, protocolOf) => {
     await expect(cluster.within(10, a.commit('t2', ['b']))).rejects.toMatchObject({ code: 'overloaded' });
   });
 
+  it('lets a retry wait for a transaction that this node is still committing', async () => {
+    const [cluster, protocol] = [new Cluster(), protocolOf()];
+    const prepare = () => new Promise<'yes'>((vote) => void cluster.clock.after(500, () => vote('yes')));
+    const a = await cluster.open('a', { protocol });
+    await cluster.open('b', { protocol, participant: { ...slow, prepare } });
+    const caller = new AbortController();
+    a.commit('t', ['b'], { signal: caller.signal }).catch(() => {});
+    caller.abort();
+    const retries = Promise.all([1, 2].map(() => a.commit('t', ['b'], { retry: true })));
+    expect(await cluster.within(2000, retries)).toEqual(['committed', 'committed']);
+    expect(a.status().pendingCalls).toBe(0);
+  });
+
   it('does not prepare on a participant that has reached maxTransactions', async () => {
     const [cluster, protocol] = [new Cluster(), protocolOf()];
     const a = await cluster.open('a', { protocol });
