@@ -38,3 +38,21 @@ it('resolves, and destroys the sockets, if ending the pool fails', async () => {
   await sockets.closeAfter(Promise.reject(new Error('read ETIMEDOUT')));
   expect(socket.destroyed).toBe(true);
 });
+
+it('waits for a silent transaction while the server answers new connections, and no longer', async () => {
+  const { clock, socket, sockets } = open();
+  const probes: PassThrough[] = [];
+  let isFrozen = false;
+  const closed = sockets.closeAfter(new Promise(() => {}), () => {
+    const probe = Object.assign(new PassThrough(), { bytesRead: 0 });
+    if (!isFrozen) clock.after(1500, () => (probe.bytesRead++, probe.destroy()));
+    probes.push(probe);
+    return probe as never;
+  });
+  await clock.run(60_000);
+  expect(socket.destroyed).toBe(false);
+  isFrozen = true;
+  await clock.run(12_000);
+  await closed;
+  expect([socket, ...probes].filter(({ destroyed }) => !destroyed)).toEqual([]);
+});

@@ -1,5 +1,5 @@
 /** Opens a connection pool for a database URL, with whichever driver is installed. */
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
@@ -89,6 +89,16 @@ function withSearchPath(open: OpenDatabase): OpenDatabase {
   };
 }
 
+/** Logs in and out, and returns the socket. Errors do not matter: even a refusal shows that the server answers. */
+function probePostgres(client: Pg.Client): Socket {
+  client.on('error', () => {});
+  client
+    .connect()
+    .then(() => client.end())
+    .catch(() => {});
+  return client.connection.stream as Socket;
+}
+
 const postgresDrivers: Drivers = {
   postgres: withSearchPath(async (url, settings) => {
     const postgres = await loadPostgres('this database');
@@ -106,7 +116,7 @@ const postgresDrivers: Drivers = {
     return {
       ...borrowConnections(postgresDatabase(pool, pickOptions(settings, 'clock'))),
       securityWarning: securityWarningOf(url, target.ssl),
-      close: () => sockets.closeAfter(pool.end()),
+      close: () => sockets.closeAfter(pool.end(), () => probePostgres(new pg.Client(pool.options))),
     };
   }),
 };
@@ -128,20 +138,33 @@ export function allowExtraConnections(database: Database): void {
   };
 }
 
+/** Like {@link probePostgres}. It completes the login, because MySQL blocks a host that keeps abandoning handshakes. */
+function probeMysql(
+  createConnection: typeof Mysql.createConnection,
+  options: Mysql.ConnectionOptions,
+  { socketPath, host, port }: Mysql.ConnectionOptions,
+): Socket {
+  const stream = (socketPath ? connect(socketPath) : connect(port!, host)).on('error', () => {});
+  createConnection({ ...options, stream })
+    .then((connection) => connection.on('error', () => {}).end())
+    .catch(() => {});
+  return stream;
+}
+
 const mysqlDrivers: Drivers = {
   async mysql2(address, settings) {
-    const { createPool } = await loadMysql();
+    const { createConnection, createPool } = await loadMysql();
     const tls = checkEngineTls(settings.tls);
     // Leave mysql2's own `ssl` formats to it: JSON options, or the name of its built-in profile.
     const isForDriver = tls === null && /^\s*(\{|"?Amazon RDS)/.test(parametersOf(address).get('ssl') ?? '');
     const { url, ssl } = isForDriver ? { url: address, ssl: undefined } : readUrlTls(address, tls);
-    const pool = createPool({
+    const options = {
       uri: withoutVerificationFlags(url),
-      connectionLimit: settings.maxConnections,
       connectTimeout: CONNECT_TIMEOUT_MS,
       supportBigNumbers: true, // otherwise large BIGINT values in user queries would be rounded
       ...(typeof ssl === 'object' && { ssl }),
-    });
+    };
+    const pool = createPool({ ...options, connectionLimit: settings.maxConnections });
     const sockets = new PoolSockets(settings.clock);
     pool.pool.on('connection', (connection) => sockets.add((connection as unknown as { stream: Socket }).stream));
     // The driver's parsed settings also cover its own `ssl` formats.
@@ -149,7 +172,7 @@ const mysqlDrivers: Drivers = {
     return {
       ...borrowConnections(mysqlDatabase(pool, pickOptions(settings, 'clock'))),
       securityWarning: securityWarningOf(address, connectionConfig.ssl ?? false),
-      close: () => sockets.closeAfter(pool.end()),
+      close: () => sockets.closeAfter(pool.end(), () => probeMysql(createConnection, options, connectionConfig)),
     };
   },
 };
