@@ -1,6 +1,7 @@
 /**
  * The reasons of the signals that the library makes. Calls in flight reject with such a reason, so its outcome must be
- * `unknown`. A call that has not begun has no effect, and throws the original error instead.
+ * `unknown`. A call that has not begun has no effect, and throws the original error instead. A check such as
+ * `requireHeld` throws the reason itself, because programs compare the two.
  */
 import { isQuorateError } from './errors.js';
 import { withUnknownOutcome } from './outcome.js';
@@ -17,6 +18,11 @@ export function asInterruption(error: unknown): unknown {
 /** Reverses {@link asInterruption}, for a call that is known to have had no effect. */
 export function asRefusal(error: unknown): unknown {
   return (error as { readonly [ORIGINAL]?: unknown } | null | undefined)?.[ORIGINAL] ?? error;
+}
+
+/** The error that a check throws: the reason of the signal if it is the same error, with either outcome. */
+export function asReasonOf(signal: AbortSignal, error: unknown): unknown {
+  return asRefusal(signal.reason) === asRefusal(error) ? signal.reason : error;
 }
 
 /** Like `signal.throwIfAborted`, for a call that has not begun. */

@@ -1,6 +1,7 @@
 /** Validates the arguments of store calls against the limits and capabilities (`caps`) of the store's engine. */
 import { checkBytes, copyBytes } from '../../base/core/bytes.js';
 import { describeValue, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { asRefusal } from '../../base/core/interruption.js';
 import { byteLength } from '../../base/core/utf8.js';
 import type { CoordinationStore, Guard, PutOptions, WriteOptions } from './store.js';
 
@@ -72,8 +73,17 @@ export function checkWriteOptions(store: Limits, options: PutOptions): PutOption
   const { ifRevision, session, guard } = options;
   if (ifRevision !== undefined) checkRevision('ifRevision', ifRevision);
   if (guard !== undefined) checkGuard(store, guard);
-  session?.requireValid();
+  checkSession(session);
   return options;
+}
+
+/** Refuses a call whose session has ended, with the outcome `failed`. @throws SessionLostError; ClosedError */
+export function checkSession(session: PutOptions['session']): void {
+  try {
+    session?.requireValid();
+  } catch (error) {
+    throw asRefusal(error);
+  }
 }
 
 /** Checks that a revision is a non-negative bigint. @throws InvalidOptionError */

@@ -18,7 +18,15 @@ import {
   WATCH_FAILED,
   type StoreOptions,
 } from './background.js';
-import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions, copyValue } from './checks.js';
+import {
+  checkKey,
+  checkPrefix,
+  checkRevision,
+  checkSession,
+  checkValue,
+  checkWriteOptions,
+  copyValue,
+} from './checks.js';
 import { beginDrain, closingOf, drainStore, holdersOf, needsDrain } from './drain.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
@@ -252,7 +260,7 @@ class EngineStore implements CoordinationStore {
     }
     checkKey(this, prefix + name);
     checkValue(this, value);
-    session?.requireValid();
+    checkSession(session);
     try {
       const place = await this.#engine.enqueue(prefix, name, copyValue(value), session?.id, signal);
       this.#tellWatches({ key: prefix + name, revision: place.revision });

@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isInstance, sharedSymbol } from '../../base/core/copies.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
-import { asInterruption, throwIfInterrupted } from '../../base/core/interruption.js';
+import { asInterruption } from '../../base/core/interruption.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report, ReportOptions } from '../../base/core/report.js';
@@ -50,7 +50,7 @@ export interface Session extends AsyncDisposable {
    * Throws unless the session is still valid. It checks the clock, so after a pause of the process it can detect the
    * loss before `signal` aborts.
    *
-   * @throws SessionLostError if the session was lost; ClosedError if it was closed
+   * @throws the reason of `signal`: SessionLostError if the session was lost; ClosedError if it was closed
    */
   requireValid(): void;
   /** Ends the session, and deletes its keys. Closing twice is harmless. */
@@ -154,10 +154,9 @@ export class RenewingSession implements Session {
   }
 
   requireValid(): void {
-    throwIfInterrupted(this.#ended.signal);
-    if (this.#clock.now() < this.#validUntil) return;
-    this.#expire();
-    throwIfInterrupted(this.#ended.signal);
+    const { signal } = this.#ended;
+    if (!signal.aborted && this.#clock.now() >= this.#validUntil) this.#expire();
+    signal.throwIfAborted();
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { Cancel } from '../../base/core/clock.js';
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
-import { asInterruption } from '../../base/core/interruption.js';
+import { asInterruption, asReasonOf } from '../../base/core/interruption.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import { after, sleepInBackground, holdProcessUntil } from '../../base/waiting/index.js';
@@ -35,6 +35,8 @@ export class LeaseGrant implements Grant {
   readonly #workController = new AbortController();
   /** Stops the renewals, and the request that is in flight. */
   readonly #renewalController = new AbortController();
+  /** No call can be in flight with a signal that was never read, so its reason keeps the outcome `failed`. */
+  #wasSignalRead = false;
   #validUntil = 0;
   #cancelExpiry: Cancel = () => {};
   /** The failure since the last successful renewal; `null` if there was none. */
@@ -55,11 +57,12 @@ export class LeaseGrant implements Grant {
   }
 
   get signal(): AbortSignal {
+    this.#wasSignalRead = true;
     return this.#workController.signal;
   }
 
   requireHeld(): void {
-    if (!this.#isHeld()) throw this.#renewalController.signal.reason;
+    if (!this.#isHeld()) throw asReasonOf(this.#workController.signal, this.#renewalController.signal.reason);
   }
 
   /** The fields that a `Fence` checks. */
@@ -69,7 +72,7 @@ export class LeaseGrant implements Grant {
 
   /** Aborts the signal, but keeps renewing: the holder's work may need time to stop. */
   interrupt(reason: unknown): void {
-    this.#workController.abort(asInterruption(reason));
+    this.#workController.abort(this.#wasSignalRead ? asInterruption(reason) : reason);
   }
 
   release(): Promise<void> {
@@ -153,9 +156,8 @@ export class LeaseGrant implements Grant {
     const message = `the Lease ${this.key} is lost: ${why}; stop the work, and acquire it again`;
     const error = new SessionLostError(why, { cause, message });
     this.#stop(error);
-    const reason = asInterruption(error);
-    this.interrupt(reason);
-    this.#options.remote.settings.report(reason);
+    this.interrupt(error);
+    this.#options.remote.settings.report(asReasonOf(this.#workController.signal, error));
   }
 
   #stop(reason: unknown): void {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
-import { asInterruption, isCausedByAbort, throwIfInterrupted } from '../../base/core/interruption.js';
+import { asInterruption, isCausedByAbort } from '../../base/core/interruption.js';
 import { withUnknownOutcome } from '../../base/core/outcome.js';
 import type { Report } from '../../base/core/report.js';
 import { deferred, onAbort, unlessAborted, waitAtMost, WakeablePause } from '../../base/waiting/index.js';
@@ -63,7 +63,7 @@ export class ShardOwnership {
   constructor(guard: Guard & { readonly shard: number }, session: Session, options: OwnershipOptions) {
     const { signal } = this.#lossController;
     const requireValid = (): void => {
-      throwIfInterrupted(signal);
+      signal.throwIfAborted();
       session.requireValid();
     };
     this.owned = { ...guard, releasing: this.#releasing.signal, signal, requireValid };

@@ -31,6 +31,8 @@ function setUp() {
 
 interface Held {
   readonly signal: AbortSignal;
+  requireHeld?(): void;
+  requireValid?(): void;
 }
 
 /** Resolves with the first argument of a handler, which runs until the signal of that argument aborts. */
@@ -44,13 +46,17 @@ function given<Argument extends Held>(
   });
 }
 
-/** A signal, the event that aborts it, and the check that throws afterwards. */
-type Source = (fixture: ReturnType<typeof setUp>) => Promise<[Held, end: () => unknown, check?: () => unknown]>;
+/** A signal, the event that aborts it, and a call that is refused afterwards. */
+type Source = (fixture: ReturnType<typeof setUp>) => Promise<[Held, end: () => unknown, call?: () => unknown]>;
 
 const SOURCES: Readonly<Record<string, Source>> = {
   'a session that is closed': async ({ store }) => {
     const session = await store.openSession();
-    return [session, () => session.close(), () => session.requireValid()];
+    return [session, () => session.close(), () => store.put('k', 'v', { session })];
+  },
+  'a session that is lost': async ({ store, loseSessions }) => {
+    const session = await store.openSession();
+    return [session, loseSessions, () => store.enqueue('q/', 'k', 'v', { session })];
   },
   'a lock whose session is lost': async ({ store, loseSessions }) => {
     const grant = await new c.Mutex(store, 'm').lock();
@@ -81,7 +87,7 @@ const SOURCES: Readonly<Record<string, Source>> = {
   },
   'a Lease that is lost': async ({ kubernetes }) => {
     const grant = await new LeaseMutex(kubernetes, 'a', { onError() {} }).lock();
-    return [grant, () => kubernetes.close(), () => grant.requireHeld()];
+    return [grant, () => kubernetes.close()];
   },
   'a Lease whose leader resigns': async ({ kubernetes }) => {
     const election = new LeaseElection(kubernetes, 'a');
@@ -90,8 +96,7 @@ const SOURCES: Readonly<Record<string, Source>> = {
   'a shard that is released': async ({ store }) => {
     const shards = await openShards(store, { name: 's', count: 1 });
     await shards.ownerOf('k');
-    const shard = shards.owned(0)!;
-    return [shard, () => shards.close(), () => shard.requireValid()];
+    return [shards.owned(0)!, () => shards.close()];
   },
   'a job whose worker closes': async ({ options }) => {
     const jobs = memoryJobs(options);
@@ -122,17 +127,42 @@ const SOURCES: Readonly<Record<string, Source>> = {
   },
 };
 
-it.each(Object.entries(SOURCES))('the signal of %s says unknown, and a later check says failed', async (_, source) => {
+it.each(Object.entries(SOURCES))('the signal of %s says unknown, and a later call says failed', async (_, source) => {
   const fixture = setUp();
   const { time } = fixture;
-  const [{ signal }, end, check] = await time.settled(source(fixture));
+  const [{ signal }, end, call] = await time.settled(source(fixture));
   Promise.resolve(end()).catch(() => {});
   await time.until(() => signal.aborted);
   expect(meaningOf(signal.reason).outcome).toBe('unknown');
-  if (check === undefined) return;
-  const refusal = await time.rejection((async () => check())());
+  if (call === undefined) return;
+  const refusal = await time.rejection((async () => call())());
   expect(meaningOf(refusal).outcome).toBe('failed');
   expect(httpStatusOf(signal.reason)).toBe(httpStatusOf(refusal));
+});
+
+it.each([
+  'a session that is closed',
+  'a session that is lost',
+  'a lock whose session is lost',
+  'several locks',
+  'a Lease that is lost',
+  'a shard that is released',
+])('the check of %s throws the reason of its signal', async (name) => {
+  const fixture = setUp();
+  const { time } = fixture;
+  const [held, end] = await time.settled(SOURCES[name]!(fixture));
+  const { signal } = held;
+  void end();
+  await time.until(() => signal.aborted);
+  expect(await time.rejection((async () => (held.requireHeld ?? held.requireValid)!.call(held))())).toBe(signal.reason);
+});
+
+it('the check of a lost Lease says failed if its signal was never read', async () => {
+  const fixture = setUp();
+  const [grant, end] = await fixture.time.settled(SOURCES['a Lease that is lost']!(fixture));
+  void end();
+  await fixture.time.clock.run(60_000);
+  expect(() => grant.requireHeld!()).toThrow(expect.objectContaining({ code: 'session-lost', outcome: 'failed' }));
 });
 
 describe('a wait that had no effect keeps the outcome failed', () => {

@@ -452,6 +452,17 @@ describe('`requireHeld` throws the reason of the signal', () => {
     expect(thrown).toMatchObject({ code: 'session-lost', ...(!wasRead && { outcome: 'failed' }) });
   });
 
+  it('of a deleted key, even after its unused session has ended', async () => {
+    const clock = new VirtualClock();
+    const store = memoryStore({ clock, onError() {} });
+    const grant = await new Mutex(store, 'a').lock();
+    await store.delete(grant.key);
+    await clock.run(300_000);
+    const thrown = await (async () => grant.requireHeld())().catch((error: unknown) => error);
+    expect(thrown).toMatchObject({ code: 'session-lost' });
+    expect(thrown).toBe(grant.signal.reason);
+  });
+
   it.each([Mutex, Election])('of a closing store (%o)', async (Recipe) => {
     const { clock, store } = setup();
     const isReason = vi.fn();

@@ -7,7 +7,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { logOptionsOf } from '../background.js';
-import { checkKey, checkPrefix, checkRevision, checkValue } from '../checks.js';
+import { checkKey, checkPrefix, checkRevision, checkSession, checkValue } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Listing } from '../store.js';
@@ -94,7 +94,7 @@ function toComparison(store: CoordinationStore, condition: StoreCondition): Comp
 
 function toOperation(store: CoordinationStore, step: StoreStep): Operation {
   if ('put' in step) {
-    step.session?.requireValid();
+    checkSession(step.session);
     const [key, value] = [toBinary(checkKey(store, step.put)), toBinary(checkValue(store, step.value))];
     return { type: 'put', key, value, lease: step.session?.id ?? '', withPrevious: true };
   }

@@ -3,7 +3,7 @@ import { isInstance, sharedSymbol } from '../../../base/core/copies.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
-import { asInterruption, asRefusal } from '../../../base/core/interruption.js';
+import { asInterruption, asReasonOf, asRefusal } from '../../../base/core/interruption.js';
 import { holdProcess, linkAbort, runObserved, unlessAborted, holdProcessUntil } from '../../../base/waiting/index.js';
 import { throttleReports } from '../../../io/client/errors.js';
 import { holdersOf } from '../drain.js';
@@ -128,19 +128,19 @@ export class LockTicket implements Grant {
   requireHeld(): void {
     if (this.#release !== null) throw new ClosedError(`the lock ${this.key}`);
     try {
-      this.#owner.session.requireValid();
+      // The later end of a session says nothing about a key that was deleted.
+      if (this.#deletedAt === Infinity) this.#owner.session.requireValid();
     } catch (error) {
-      const reason = this.#lose(error);
-      throw asRefusal(reason) === error ? reason : error;
+      this.#lose(error);
+      throw asReasonOf(this.signal, error);
     }
     this.#lossController?.signal.throwIfAborted();
   }
 
-  /** Aborts the signal, and returns its reason. No call can be in flight with a signal that was never read. */
-  #lose(error: unknown): unknown {
-    const reason = this.#lossController === null ? error : asInterruption(error);
+  /** Aborts the signal. No call can be in flight with a signal that was never read. */
+  #lose(error: unknown): void {
+    const reason = this.#lossController === null ? asRefusal(error) : asInterruption(error);
     (this.#lossController ??= new AbortController()).abort(reason);
-    return this.#lossController.signal.reason;
   }
 
   /**

@@ -3,7 +3,7 @@
  */
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { asInterruption, throwIfInterrupted } from '../../../base/core/interruption.js';
+import { asInterruption } from '../../../base/core/interruption.js';
 import { KeyedMutex, linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../base/waiting/index.js';
 import type { RetryOptions } from '../../../base/waiting/index.js';
 import { unavailableError, throttleReports } from '../../../io/client/errors.js';
@@ -122,7 +122,7 @@ export class OwnedPartition {
 
   #requireValid(): void {
     this.#owner.checkSession();
-    throwIfInterrupted(this.#lossController.signal);
+    this.#lossController.signal.throwIfAborted();
   }
 
   /** Updates and commits the partition's state. A state without an offset stays local, since Kafka cannot store it. */

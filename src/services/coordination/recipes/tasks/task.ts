@@ -3,6 +3,7 @@ import { asInterruption, asRefusal, throwIfInterrupted } from '../../../../base/
 import { checkList, checkNumber } from '../../../../base/core/options.js';
 import { asOneCall } from '../../../../base/core/outcome.js';
 import { linkAbort } from '../../../../base/waiting/index.js';
+import { checkSession } from '../../checks.js';
 import { notHeldError } from '../../errors.js';
 import type { Session } from '../../session.js';
 import type { Guard } from '../../store.js';
@@ -144,7 +145,7 @@ export class RunningTask implements Task {
   async #write(checkpoint: unknown): Promise<void> {
     const { session, guard } = this.#worker;
     throwIfInterrupted(this.#lossController.signal);
-    session.requireValid();
+    checkSession(session);
     const record = { ...this.#storedTask.record, checkpoint };
     const written = await this.#table.update(this.#storedTask, record, session.signal, guard);
     this.#storedTask = written ?? this.#throwLost();
