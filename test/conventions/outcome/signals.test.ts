@@ -62,6 +62,10 @@ const SOURCES: Readonly<Record<string, Source>> = {
     const grant = await new c.Mutex(store, 'm').lock();
     return [grant, loseSessions];
   },
+  'a lock whose key is deleted': async ({ store }) => {
+    const grant = await new c.Mutex(store, 'm').lock();
+    return [grant, () => store.delete(grant.key)];
+  },
   'a lock whose store closes': async ({ store }) => {
     const grant = await given<c.Grant>((handler) => new c.Mutex(store, 'm').run(handler));
     return [grant, () => store.close()];

@@ -107,6 +107,22 @@ describe('on a slow link', () => {
     expect(isConnected(a)).toBe(connects);
   });
 
+  it('gives `admit` a `handshakeTimeoutMs` of its own', async () => {
+    const wire = Object.assign(new VirtualWire(), { delayMs: 200 });
+    const answer = deferred<StreamRefusal | null>();
+    const events = eventsOf(wire.node('b', { handshakeTimeoutMs: 500 }));
+    dialerOn(wire);
+    await pass(0);
+    Object.assign(wire.flows[0]!.ends[1], { admit: () => answer.promise });
+    wire.pause('a'); // `b` accepts the connection at 600 ms, and gets the hello at 900 ms
+    await pass(700);
+    wire.resume('a');
+    await pass(550);
+    answer.resolve(null);
+    await pass(1);
+    expect(events).toEqual([true]);
+  });
+
   it("gives a host's addresses more time after the first attempt has failed", async () => {
     const wire = new VirtualWire();
     dialerOn(wire);

@@ -114,3 +114,27 @@ it('the window limits a distant link with a short `callTimeoutMs` once requests 
   for (let i = 0; i < 10; i++) propose();
   expect(requests).toHaveLength(4);
 });
+
+it('the window still limits a distant link after its queue has emptied', async () => {
+  const { clock, requests, propose } = follower();
+  const receiveLast = () => requests.at(-1)!.onReceipt({ term: 1, index: 0 }, () => {}, clock.now());
+  for (let i = 0; i < 3; i++) propose();
+  await clock.run(200);
+  receiveLast();
+  await clock.run(700);
+  receiveLast();
+  propose();
+  await clock.run(200);
+  receiveLast();
+  for (let i = 0; i < 10; i++) propose();
+  expect(requests).toHaveLength(7);
+});
+
+it('the window holds at most 16 MiB on a distant link with a short `callTimeoutMs`', async () => {
+  const { clock, requests, propose } = follower();
+  const mebibyte = new Uint8Array(1 << 20);
+  for (let i = 0; i < 30; i++) propose(mebibyte);
+  await clock.run(200);
+  requests[0]!.onReceipt({ term: 1, index: 0 }, () => {}, clock.now());
+  expect(requests).toHaveLength(1 + 16);
+});

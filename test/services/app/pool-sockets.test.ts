@@ -33,6 +33,17 @@ it('waits beyond 9 s while the server answers, so that a long transaction can co
   expect(socket.destroyed).toBe(true);
 });
 
+it('waits while any one socket receives bytes', async () => {
+  const { clock, sockets } = open();
+  const busy = Object.assign(new PassThrough(), { bytesRead: 0 });
+  sockets.add(busy as never);
+  void sockets.closeAfter(new Promise(() => {}));
+  await clock.run(8500);
+  busy.bytesRead++;
+  await clock.run(8500);
+  expect(busy.destroyed).toBe(false);
+});
+
 it('resolves, and destroys the sockets, if ending the pool fails', async () => {
   const { socket, sockets } = open();
   await sockets.closeAfter(Promise.reject(new Error('read ETIMEDOUT')));

@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import type { CoordinationStore } from '../../../src/entries/coordination.js';
 import { defineService, method, RequestError, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
+import type { Middleware, OutgoingCall } from '../../../src/entries/rpc.js';
 import { implementSharded, shardClient, type KeyedCall, type OwnedShard } from '../../../src/entries/shards.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { keyIn, never, World } from './world.js';
@@ -246,6 +247,15 @@ it('a client runs its middleware once around a call', async () => {
     transport,
     middleware: [(next) => async (input, call) => [await next(input, call)]],
   });
+  expect(await world.settled(client.service(service).say(key, 1))).toEqual(['a']);
+});
+
+it('a client uses middleware that is added before `service` is called', async () => {
+  const world = new Rooms();
+  const { shards, transport, key } = await world.start('a');
+  const middleware: Middleware<OutgoingCall>[] = [];
+  const client = shardClient(shards, { transport, middleware });
+  middleware.push((next) => async (input, call) => [await next(input, call)]);
   expect(await world.settled(client.service(service).say(key, 1))).toEqual(['a']);
 });
 

@@ -169,6 +169,16 @@ describe('a caller whose signal times out', () => {
   });
 });
 
+it('a caller that cancels gets no expired value, even with `staleIfTimeout`', async () => {
+  const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100, staleIfTimeout: true });
+  await fill('a', 'old');
+  clock.advance(20);
+  const caller = new AbortController();
+  const fetched = cache.fetch('a', { signal: caller.signal });
+  caller.abort();
+  await expect(fetched).rejects.toBe(caller.signal.reason);
+});
+
 describe('a "not found"', () => {
   it('is returned at once within `staleWhileRevalidateMs`, and reloaded in the background', async () => {
     const { cache, clock, loads, fill } = setUpCache({ staleWhileRevalidateMs: 3_600_000 });

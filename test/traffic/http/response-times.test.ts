@@ -36,8 +36,8 @@ it.each([
   expect(hasStalled()).toBe(expected);
 });
 
-/** A server with the given weight, and a server of weight 2 whose requests take 20 ms. */
-function besideFastServer(weight: number) {
+/** A server with the given weight, and another of weight 2. */
+function twoServers(weight: number) {
   const clock = new VirtualClock();
   const times = new ResponseTimes(clock);
   const member = Object.assign(new SmoothMember('a', 0), { weight });
@@ -49,6 +49,12 @@ function besideFastServer(weight: number) {
       lease.done({ failed: false });
     }
   };
+  return { times, member, other, answer };
+}
+
+/** A server with the given weight, and a server of weight 2 whose requests take 20 ms. */
+function besideFastServer(weight: number) {
+  const { times, member, other, answer } = twoServers(weight);
   answer(other, 20, 16);
   answer(member, 20, 16);
   return (ms: number, count: number) => (answer(member, ms, count), times.isFarSlower(member, other));
@@ -67,6 +73,20 @@ it('a server is far slower only while five of its last 16 requests were slow', (
   const isSlowAfter = besideFastServer(4);
   const verdicts = [isSlowAfter(2000, 4), isSlowAfter(2000, 1), isSlowAfter(20, 11), isSlowAfter(20, 1)];
   expect(verdicts).toEqual([false, true, true, false]);
+});
+
+it('a server is not far slower if the other has slowed down as much', () => {
+  const { times, member, other, answer } = twoServers(2);
+  for (const ms of [20, 400]) for (const server of [other, member]) answer(server, ms, 16);
+  expect(times.isFarSlower(member, other)).toBe(false);
+});
+
+it('a server is not far slower than a canary because its first few requests were fast', () => {
+  const { times, member, other, answer } = twoServers(38);
+  answer(other, 20, 16);
+  answer(member, 20, 3);
+  answer(member, 600, 16);
+  expect(times.isFarSlower(member, other)).toBe(false);
 });
 
 it('a server has not stalled if none of its requests was measured', () => {

@@ -86,6 +86,14 @@ describe('the codec of a call', () => {
     expect([best.written, second.written, third.written]).toEqual([1, 20, 0]);
   });
 
+  it("can be added to the client's array before the first call", async () => {
+    const [codec, codecs] = [countingCodec('x/late'), [jsonCodec()]];
+    const { time, client } = await scene({ codecs: [codec] }, { codecs });
+    codecs.unshift(codec);
+    await time.settled(client.plain('a'));
+    expect(codec.written).toBe(2);
+  });
+
   it('falls back to the next codec for methods that the first does not cover', async () => {
     const codecs = [protobufCodec(root), countingCodec('x/other')] as const;
     const { time, client } = await scene({ codecs }, { codecs });

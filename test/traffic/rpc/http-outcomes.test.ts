@@ -14,3 +14,10 @@ it.each([
   const client = httpClient({ fetch: () => Promise.reject(new TypeError('fetch failed', { cause })) });
   await expect(client.service(stock).reserve('a')).rejects.toMatchObject({ code: 'connection-lost', outcome });
 });
+
+it.each(['failed', 'unknown'])('a body that says `failed` has the outcome of its header, `%s`', async (outcome) => {
+  const body = { code: 'sold-out', message: 'none is left', outcome: 'failed' };
+  const headers = { 'quorate-error': `sold-out; ${outcome}` };
+  const client = httpClient({ fetch: async () => Response.json(body, { status: 422, headers }) });
+  await expect(client.service(stock).reserve('a')).rejects.toMatchObject({ code: 'sold-out', outcome });
+});

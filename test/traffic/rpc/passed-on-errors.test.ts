@@ -23,6 +23,7 @@ import { FinalError } from '../../../src/entries/transaction.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { envelope } from '../../../src/traffic/rpc/envelopes.js';
 import { errorForCaller, isCallError, markCallError } from '../../../src/traffic/rpc/errors.js';
+import { LIMITED_LINES } from '../../../src/traffic/rpc/http/lines.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { TRANSPORTS } from './promises/transports.js';
 
@@ -118,6 +119,12 @@ describe('an RPC server', () => {
     expect(warnings).toHaveLength(count);
   });
 
+  it("hides the message of another part's refusal that no handler wrote for callers", async () => {
+    const { buy } = await start('TCP', () => Promise.reject(markCallResult(new QuorateError('conflict', SECRET))));
+    const error = await errorOf(buy());
+    expect([error.code, error.message.includes(SECRET)]).toEqual(['conflict', false]);
+  });
+
   it('does not let a client repeat a handler that passes on `not-owner`', async () => {
     const notOwner = () => Promise.reject(markCallResult(new RequestError('not-owner', 'look up the owner')));
     const { buy, handler } = await start('TCP', notOwner);
@@ -177,15 +184,38 @@ describe('an RPC server', () => {
 });
 
 describe('the response to a passed-on refusal', () => {
-  const serve = () => rpcServer({ services: [implement(shop, { buy: refusedRequest, list: () => [] })] });
+  function serve(buy: () => Promise<never> = refusedRequest) {
+    async function* list() {
+      yield 1;
+      await buy();
+    }
+    return rpcServer({ services: [implement(shop, { buy, list })], onError() {} });
+  }
 
   it.each([
     ['`httpClient`, whose version 1.0.0 needs that', { accept: 'application/json', 'timeout-ms': '5000' }, 'failed'],
     ['another HTTP client', { accept: 'application/json' }, 'unknown'],
+    ['another HTTP client that sets a timeout', { accept: '*/*', 'timeout-ms': '5000' }, 'unknown'],
   ])('has the matching outcome for %s', async (_, headers, outcome) => {
     const response = await httpHandler(serve())(new Request('http://shop/shop/buy', { method: 'POST', headers }));
     expect([response.status, response.headers.get('quorate-error')]).toEqual([422, `sold-out; ${outcome}`]);
     expect(await response.json()).toMatchObject({ outcome });
+  });
+
+  it('says `failed` to `httpClient` at the end of a stream without a timeout', async () => {
+    const request = new Request('http://shop/shop/list', { method: 'POST', headers: { accept: LIMITED_LINES } });
+    const lines = (await (await httpHandler(serve())(request)).text()).trim().split('\n');
+    expect(JSON.parse(lines.at(-1)!)).toMatchObject({ error: { outcome: 'failed', refused: true } });
+  });
+
+  it.each([
+    ['an overload, which its version 1.0.0 would retry', new RequestError('overloaded', '')],
+    ['an error whose own outcome is unknown', new RequestError('sold-out', '', { outcome: 'unknown' })],
+  ])('says `unknown` to `httpClient` for %s', async (_, error) => {
+    const handler = httpHandler(serve(() => Promise.reject(markCallResult(error))));
+    const headers = { accept: 'application/json', 'timeout-ms': '5000' };
+    const response = await handler(new Request('http://shop/shop/buy', { method: 'POST', headers }));
+    expect(await response.json()).toMatchObject({ code: error.code, outcome: 'unknown' });
   });
 
   it.each([

@@ -14,6 +14,15 @@ it("a new member joins through its seed and receives the seed's metadata", async
   expect(b.member('a')).toMatchObject({ state: 'alive', metadata: { zone: 'x' } });
 });
 
+it('a member joins through a seed that is added to the array while it opens', async () => {
+  const [a, seeds] = [await open('a'), [] as string[]];
+  const opening = open('b', { seeds });
+  seeds.push(a.transport.address);
+  const b = await opening;
+  await b.ready();
+  expect(b.member('a')).toMatchObject({ state: 'alive' });
+});
+
 it('a cluster can rotate its shared secret', async () => {
   const member = await open('a', { secret: 'sixteen or more random bytes' });
   const { id } = await member.rotateKey('sixteen or more other bytes');

@@ -71,6 +71,17 @@ it('`requireHeld` on a `lockAll` result throws when only its last grant is relea
   expect(() => held.requireHeld()).toThrow(/closed/);
 });
 
+it("`requireHeld` on a lost `lockAll` result throws its signal's reason, with the outcome unknown", async () => {
+  const owners = new Owners();
+  const { store, pause } = owners.openPausable();
+  const held = await lockAll([new Mutex(store, 'a', { ttlMs: 60_000 }), new Mutex(store, 'b', { ttlMs: 1000 })]);
+  pause();
+  await owners.run(1500);
+  const thrown = await (async () => held.requireHeld())().catch((error: unknown) => error);
+  expect(thrown).toMatchObject({ code: 'session-lost', outcome: 'unknown' });
+  expect(thrown).toBe(held.signal.reason);
+});
+
 it('`await using` releases all locks acquired by `lockAll`', async () => {
   const store = new Owners().open();
   {

@@ -246,6 +246,15 @@ it('an error is not restored as an unrelated class that has taken its index in `
   expect(codecFor([Masked]).restore(stored) instanceof Masked).toBe(false);
 });
 
+it('an error class that is added to the `errors` array after the saga was defined is restored', () => {
+  class SoldOut extends Error {}
+  const errors: (typeof SoldOut)[] = [];
+  const order = saga('order', () => null, { errors });
+  errors.push(SoldOut);
+  const stored = codecFor([SoldOut]).store(new SoldOut());
+  expect(StepErrorCodec.of(order).restore(stored)).toBeInstanceOf(SoldOut);
+});
+
 it('a saga that reuses the options of another saga keeps the keys of its error classes', () => {
   const { options } = saga('first', () => null, { errors: { declined: Rooted } });
   const stored = StepErrorCodec.of(saga('second', () => null, options)).store(new Rooted('no'));
