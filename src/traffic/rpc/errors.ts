@@ -47,11 +47,28 @@ export function isCallError(error: unknown, code: string): boolean {
  */
 export function isDependencyError(error: unknown, hasBegun: boolean): boolean {
   if (!isQuorateError(error) || INCOMING in error) return false;
-  if (isCallResult(error)) return !hasBrand(error, 'RequestError') || meaningOf(error).fault === 'server';
+  // A third-party gRPC server's ABORTED arrives as a `conflict` that is no refusal, and may quote its database.
+  if (isCallResult(error))
+    return (
+      !hasBrand(error, 'RequestError') ||
+      isRemoteFailure(error) ||
+      (error.code === 'conflict' && !isDefiniteRefusal(error))
+    );
   if (isUsersOwn(error) || error instanceof RequestError || !Object.hasOwn(ERRORS, error.code)) return false;
   // Before the handler, limits, breakers and the server's own checks refuse calls on purpose.
   const { kind } = meaningOf(error);
   return hasBegun || isOutage(error) || kind === 'outdated';
+}
+
+/**
+ * Whether another server has failed, directly or behind other services. A third-party gRPC server states no outcome,
+ * and sends any exception's message as UNKNOWN or CANCELLED, whose codes here are `failed` and `cancelled`.
+ */
+function isRemoteFailure(error: QuorateError): boolean {
+  const code = originalCodeOf(error);
+  const { fault, kind } = meaningOf(code === error.code ? error : new RequestError(code, ''));
+  if (fault === 'server') return true;
+  return !isDefiniteRefusal(error) && (code === 'failed' || kind === 'stopped');
 }
 
 /** Whether a dependency's error shows that something is wrong, unlike a refusal such as `sold-out` or `conflict`. */
@@ -62,6 +79,7 @@ function isOutage(error: unknown): boolean {
 
 /** Whether a dependency's error shows an outage, or a mistake in the handler. */
 export function needsRepair(error: unknown): boolean {
+  if (isQuorateError(error) && hasBrand(error, 'RequestError') && isRemoteFailure(error)) return true;
   return isOutage(error) || meaningOf(error).kind === 'wrong-call';
 }
 
@@ -109,7 +127,7 @@ export function errorForCaller(error: unknown, hasBegun: boolean): QuorateError 
 }
 
 /**
- * The outcome that an HTTP or gRPC response states. Compatibility: the clients of 1.0.0 take any `unknown` for a
+ * The outcome that a gRPC response states. Compatibility: the clients of 1.0.0 take any `unknown` for a
  * failure of the server. So this library's clients get a passed-on refusal as `failed`, as they do over a transport,
  * and newer ones correct it by the field `refused`.
  */

@@ -111,6 +111,7 @@ describe('an RPC server', () => {
 
   it.each([
     ['an outage', outage, 1],
+    ['a nested error without a code', () => passOn(new RequestError('failed', SECRET, { outcome: 'unknown' }))(), 1],
     ['a refusal', refusedRequest, 0],
   ])('without `onError` and `log`, makes the matching number of warnings for %s', async (_, buy, count) => {
     const warnings = catchWarnings();
@@ -123,6 +124,33 @@ describe('an RPC server', () => {
     const { buy } = await start('TCP', () => Promise.reject(markCallResult(new QuorateError('conflict', SECRET))));
     const error = await errorOf(buy());
     expect([error.code, error.message.includes(SECRET)]).toEqual(['conflict', false]);
+  });
+
+  /** A handler whose nested RPC call fails with this error. */
+  const passOn = (error: RequestError) => () => (markCallError(error), Promise.reject(error));
+
+  it.each([
+    ['failed', undefined],
+    ['cancelled', undefined],
+    ['conflict', undefined],
+    ['dependency-failed', { code: 'unreachable' }],
+    ['dependency-failed', { code: 'failed' }],
+  ])('hides and reports a nested %s with the details %j', async (code, details) => {
+    const { buy, reported } = await start(
+      'TCP',
+      passOn(new RequestError(code, SECRET, { outcome: 'unknown', details })),
+    );
+    expect([(await errorOf(buy())).message.includes(SECRET), reported()]).toEqual([false, [SECRET]]);
+  });
+
+  it.each([
+    new RequestError('conflict', 'none is left'),
+    new RequestError('cancelled', 'none is left'),
+    new RequestError('not-found', 'none is left', { outcome: 'unknown' }),
+    new RequestError('dependency-failed', 'none is left', { outcome: 'unknown', details: { code: 'sold-out' } }),
+  ])('sends the message of the nested refusal $code, and does not report it', async (error) => {
+    const { buy, reported } = await start('TCP', passOn(error));
+    expect([(await errorOf(buy())).message.includes('none is left'), reported()]).toEqual([true, []]);
   });
 
   it('does not let a client repeat a handler that passes on `not-owner`', async () => {
@@ -192,20 +220,19 @@ describe('the response to a passed-on refusal', () => {
     return rpcServer({ services: [implement(shop, { buy, list })], onError() {} });
   }
 
-  it.each([
-    ['`httpClient`, whose version 1.0.0 needs that', { accept: 'application/json', 'timeout-ms': '5000' }, 'failed'],
-    ['another HTTP client', { accept: 'application/json' }, 'unknown'],
-    ['another HTTP client that sets a timeout', { accept: '*/*', 'timeout-ms': '5000' }, 'unknown'],
-  ])('has the matching outcome for %s', async (_, headers, outcome) => {
-    const response = await httpHandler(serve())(new Request('http://shop/shop/buy', { method: 'POST', headers }));
-    expect([response.status, response.headers.get('quorate-error')]).toEqual([422, `sold-out; ${outcome}`]);
-    expect(await response.json()).toMatchObject({ outcome });
-  });
+  it.each([{ accept: 'application/json', 'timeout-ms': '5000' }, { accept: 'application/json' }])(
+    'has the outcome unknown for an HTTP client that sends %j',
+    async (headers) => {
+      const response = await httpHandler(serve())(new Request('http://shop/shop/buy', { method: 'POST', headers }));
+      expect([response.status, response.headers.get('quorate-error')]).toEqual([422, 'sold-out; unknown']);
+      expect(await response.json()).toMatchObject({ outcome: 'unknown' });
+    },
+  );
 
-  it('says `failed` to `httpClient` at the end of a stream without a timeout', async () => {
+  it('has the outcome unknown at the end of a stream', async () => {
     const request = new Request('http://shop/shop/list', { method: 'POST', headers: { accept: LIMITED_LINES } });
     const lines = (await (await httpHandler(serve())(request)).text()).trim().split('\n');
-    expect(JSON.parse(lines.at(-1)!)).toMatchObject({ error: { outcome: 'failed', refused: true } });
+    expect(JSON.parse(lines.at(-1)!)).toMatchObject({ error: { outcome: 'unknown', refused: true } });
   });
 
   it.each([
@@ -225,7 +252,9 @@ describe('the response to a passed-on refusal', () => {
     await using grpc = await openGrpcServer(serve(), { listen: { host: '127.0.0.1', port: 0 } });
     const session = connectHttp2(`http://127.0.0.1:${grpc.port}`);
     const headers = { ':method': 'POST', ':path': '/shop/buy', 'content-type': 'application/grpc+json' };
-    const call = session.request({ ...headers, 'user-agent': agent }).end(envelope(0, Buffer.from('null')));
+    const call = session
+      .request({ ...headers, 'user-agent': agent, 'grpc-accept-encoding': 'identity,gzip' })
+      .end(envelope(0, Buffer.from('null')));
     const [trailers] = (await once(call, 'response')) as [Record<string, string>];
     session.destroy();
     expect(Buffer.from(trailers['grpc-status-details-bin']!, 'base64').toString()).toMatch(

@@ -64,7 +64,12 @@ export class GrpcCall extends IncomingCall {
    */
   get isForeign(): boolean {
     const { 'user-agent': agent = '', 'grpc-accept-encoding': encodings } = this.#requestHeaders;
-    return !agent.includes('grpc-node-quorate') && (encodings !== ENCODINGS || agent.includes('grpc-dotnet'));
+    return !this.#hasOwnAgent && (encodings !== ENCODINGS || agent.includes('grpc-dotnet'));
+  }
+
+  /** Whether the caller is certainly `grpcClient`. */
+  get #hasOwnAgent(): boolean {
+    return this.#requestHeaders['user-agent']?.includes('grpc-node-quorate') === true;
   }
 
   protected read(): Promise<Uint8Array> | null {
@@ -146,7 +151,7 @@ export class GrpcCall extends IncomingCall {
     if (this.#isDisconnected) return;
     const [headers, customTrailers] = [this.answerMetadata.headers, this.answerMetadata.trailers].map(validOrEmpty);
     const publicError = toPublicError(error);
-    const status = statusOf(publicError, this.path, MAX_DETAIL_BYTES, statedOutcome(publicError, !this.isForeign));
+    const status = statusOf(publicError, this.path, MAX_DETAIL_BYTES, statedOutcome(publicError, this.#hasOwnAgent));
     const trailers = withMetadata(statusFields(status), customTrailers!);
     if (Object.keys(headers!).length > 0 || this.cookies !== undefined) this.#respond(headers);
     if (this.#stream.headersSent) return this.#finish(trailers, this.writing);

@@ -5,7 +5,7 @@ import { after } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { COMMON_CODECS, JSON_TYPE, unsupportedTypeError } from '../codecs.js';
 import { streamsInput, streamsOutput } from '../contract.js';
-import { cancelledError, notEncodable, statedOutcome, toPublicError } from '../errors.js';
+import { cancelledError, notEncodable, toPublicError } from '../errors.js';
 import { restoreAnnouncements } from '../exact-wire.js';
 import { headerListOf, validOrEmpty, type HeaderList } from '../header-metadata.js';
 import { CALL_ENDED_ERROR } from '../incoming-call.js';
@@ -13,15 +13,7 @@ import { checkJsonFits } from '../input-decoding.js';
 import { mappingOf } from '../json.js';
 import type { Metadata } from '../metadata.js';
 import { bodyConsumedError, BodyMessages, bodyOf, wholeBody } from './bodies.js';
-import {
-  EMPTY_LINE,
-  encodeLine,
-  LIMITED_LINES,
-  LINES_TYPE,
-  createLineReader,
-  maxItemBytesOf,
-  parseLine,
-} from './lines.js';
+import { EMPTY_LINE, encodeLine, LINES_TYPE, createLineReader, maxItemBytesOf, parseLine } from './lines.js';
 import { FetchCall, pathOf } from './serving.js';
 import {
   answerType,
@@ -60,12 +52,6 @@ export class PlainCall extends FetchCall {
   /** Whether the caller is certainly a third-party client. `httpClient` always sends `Accept`, and never a wildcard. */
   get isForeign(): boolean {
     return (this.request.headers.get('accept') ?? '*').includes('*');
-  }
-
-  /** Whether the request has the headers of `httpClient`: a timeout, or the item limit of a stream. */
-  get #isOwnClient(): boolean {
-    const { headers } = this.request;
-    return !this.isForeign && (headers.has(TIMEOUT_HEADER) || headers.get('accept')!.includes(LIMITED_LINES));
   }
 
   /**
@@ -186,11 +172,9 @@ export class PlainCall extends FetchCall {
 
   protected sendError(error: unknown): void {
     const publicError = toPublicError(error);
-    const outcome = statedOutcome(publicError, this.#isOwnClient);
-    if (this.output !== undefined)
-      return this.finish(writeError(publicError, (body) => encodeLine({ error: body }), outcome));
+    if (this.output !== undefined) return this.finish(writeError(publicError, (body) => encodeLine({ error: body })));
     const type = answerType(this.request, COMMON_CODECS);
-    const bytes = writeError(publicError, (body) => COMMON_CODECS.get(type)!.encode(body), outcome);
-    this.respondError(publicError, httpStatusOf(publicError), bytes, type, this.#handlerHeaders(), outcome);
+    const bytes = writeError(publicError, (body) => COMMON_CODECS.get(type)!.encode(body));
+    this.respondError(publicError, httpStatusOf(publicError), bytes, type, this.#handlerHeaders());
   }
 }

@@ -171,11 +171,10 @@ export abstract class FetchCall extends IncomingCall {
     bytes: Uint8Array,
     type: string,
     handlerHeaders?: HeaderList,
-    outcome = error.outcome,
   ): void {
     const headers = new Headers(handlerHeaders);
     const retryAfterMs = retryAfterOf(error);
-    headers.set(ERROR_FIELD, formatErrorField({ code: error.code, outcome }));
+    headers.set(ERROR_FIELD, formatErrorField(error));
     if (retryAfterMs !== undefined) headers.set('retry-after', String(Math.ceil(retryAfterMs / 1000)));
     if (status === 401) headers.set('www-authenticate', this.settings.challenge);
     if (status === 405) headers.set('allow', this.allowedMethods.join(', '));

@@ -20,13 +20,13 @@ export interface ErrorBody {
   readonly outcome: string;
   readonly details?: unknown;
   readonly retryAfterMs: number | undefined;
-  /** Set if the outcome is `unknown` although the call was refused. It overrides `outcome`; see `statedOutcome`. */
+  /** Set if the outcome is `unknown` although the call was refused. */
   readonly refused?: true;
 }
 
 /** Encodes an error. Omits the details if they cannot be encoded. */
-export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T, outcome = error.outcome): T {
-  const { code, details } = error as RequestError;
+export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T): T {
+  const { code, outcome, details } = error as RequestError;
   const message = wellFormed(error.message); // a message that quotes truncated input may contain a lone surrogate
   const body = { code, message, outcome, retryAfterMs: retryAfterOf(error), ...refusalField(error) };
   try {
@@ -43,11 +43,7 @@ export function readError(value: unknown): RequestError | undefined {
   if (typeof code !== 'string' || typeof message !== 'string') return undefined;
   if (outcome !== 'failed' && outcome !== 'unknown') return undefined;
   return markRefusal(
-    new RequestError(code, message, {
-      outcome: refused === true ? 'unknown' : outcome,
-      details,
-      retryAfterMs: parseWaitMs(retryAfterMs),
-    }),
+    new RequestError(code, message, { outcome, details, retryAfterMs: parseWaitMs(retryAfterMs) }),
     refused,
   );
 }
