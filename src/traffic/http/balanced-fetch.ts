@@ -350,9 +350,9 @@ export class BalancedFetch implements AsyncDisposable {
  *   may check the server with `OPTIONS /`. With a custom `fetch`, pass `redirect: 'manual'`, or a server that dies
  *   after its redirect can cause a second POST. The first such redirect gets a warning.
  *
- * - A server that becomes several times slower than another loses its turns to it, while it has more requests in flight
- *   for its weight. A canary that is merely faster keeps its share. An open WebSocket does not count. A response of
- *   unknown length, such as an event stream, counts for a minute, or until the available servers change.
+ * - A server loses its turns to servers that are ten times as fast and less busy, if those have a third of the pool's
+ *   weight. So a smaller canary keeps its share. An open WebSocket does not count as load. A response of unknown
+ *   length, such as an event stream, counts for a minute, or until the available servers change.
  * - Ejections stop once half of the servers are ejected, which is 2 of 3 or 2 of 4; with a standby, all but one can be
  *   ejected.
  * - The callbacks of a custom `balancer`, and a custom `isHealthy` in `checks`, receive the server's URL, such as

@@ -14,13 +14,8 @@ const STALL_FACTOR = 3;
 const WINDOW = 16;
 /** How many of them must be long for a server to count as slow, so that a few long polls or downloads do not. */
 const SLOW_SAMPLES = 5;
-/**
- * How many times as long a slow server's requests take: the ratio of the two weights, within these bounds. So a canary
- * keeps its small share even if it is several times as fast.
- */
-const SLOW_FACTOR = { min: 3, max: 10 };
-/** A server with less than this fraction of another's weight is taken for a canary. */
-const CANARY_WEIGHT = 1 / 4;
+/** How many times as long a slow server's requests take. Weights are often chosen for smaller differences. */
+const SLOW_FACTOR = 10;
 /** Smaller differences in duration are noise. */
 const SLOW_MARGIN_MS = 50;
 /**
@@ -52,8 +47,6 @@ interface History {
   refusals?: number;
   /** The duration that three quarters of those requests did not exceed. */
   usualMs: number;
-  /** The lowest `usualMs` of a full window. */
-  bestMs: number;
   /** The duration that at least `SLOW_SAMPLES` of those requests reached. */
   slowMs: number;
   /** When the server last succeeded or became busy. */
@@ -83,35 +76,20 @@ export class ResponseTimes {
     return this.#clock.now() - history.progressAt > limitMs;
   }
 
-  /**
-   * Whether several recent requests of `member` took far longer than most recent requests of `other`. If `member` has
-   * never been much faster, the weights were chosen for these speeds. Then only the largest factor counts, and a canary
-   * keeps its share however fast it is.
-   */
+  /** Whether several recent requests of `member` took far longer than most recent requests of `other`. */
   isFarSlower(member: Member, other: Member): boolean {
     const history = this.#histories.get(member);
     if (history === undefined || history.slowMs <= SLOW_MARGIN_MS) return false;
     const faster = this.#histories.get(other);
     if (faster === undefined || (faster.refusals ?? 0) > (history.refusals ?? 0) + REFUSAL_MARGIN) return false;
-    const factor = Math.min(Math.max(member.weight / other.weight, SLOW_FACTOR.min), SLOW_FACTOR.max);
-    const exceeds = (ms: number): boolean => history.slowMs > ms + SLOW_MARGIN_MS;
-    const hasSlowedDown = exceeds(factor * Math.max(history.bestMs, faster.usualMs));
-    const isOutclassed = other.weight >= CANARY_WEIGHT * member.weight && exceeds(SLOW_FACTOR.max * faster.usualMs);
-    return (hasSlowedDown || isOutclassed) && !hasExpired(history, this.#clock.now());
+    return history.slowMs > SLOW_FACTOR * faster.usualMs + SLOW_MARGIN_MS && !hasExpired(history, this.#clock.now());
   }
 
   /** Wraps the lease of a new request, to record its duration if it succeeds. */
   watch(member: Member, lease: Lease): Lease {
     const startedAt = this.#clock.now();
     let history = this.#histories.get(member);
-    history ??= {
-      durationsMs: [],
-      usualMs: Infinity,
-      bestMs: Infinity,
-      slowMs: 0,
-      progressAt: startedAt,
-      pickedAt: startedAt,
-    };
+    history ??= { durationsMs: [], usualMs: Infinity, slowMs: 0, progressAt: startedAt, pickedAt: startedAt };
     this.#histories.set(member, history);
     if (hasExpired(history, startedAt)) Object.assign(history, { durationsMs: [], slowMs: 0 });
     history.pickedAt = startedAt;
@@ -133,7 +111,6 @@ function addDuration(history: History, ms: number): void {
   if (history.durationsMs.push(ms) > WINDOW) history.durationsMs.shift();
   const longestFirst = [...history.durationsMs].sort((a, b) => b - a);
   history.usualMs = longestFirst[Math.floor(longestFirst.length / 4)]!;
-  if (longestFirst.length === WINDOW) history.bestMs = Math.min(history.bestMs, history.usualMs);
   history.slowMs = longestFirst[SLOW_SAMPLES - 1] ?? 0;
 }
 

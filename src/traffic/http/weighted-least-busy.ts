@@ -1,3 +1,4 @@
+import { sum } from '../../base/core/arithmetic.js';
 import { observeLease, type Lease, type NodesLike } from '../balancer/balancer.js';
 import { candidatesOf, pickByCredit } from '../balancer/candidates.js';
 import { hasEqualWeights, type Member } from '../balancer/members.js';
@@ -12,6 +13,8 @@ import type { ResponseTimes } from './response-times.js';
 const OVERLOAD_FACTOR = 3;
 /** A substitute for an overloaded server must have more than this fraction of the overloaded server's weight. */
 const MIN_RELATIVE_WEIGHT = 1 / 3;
+/** Servers that together have less than this share of the pool's weight are canaries, however fast they are. */
+const MIN_FASTER_SHARE = 1 / 3;
 
 /** How a pool lets its strategy stop counting the requests that stay open. */
 export interface LoadTracking {
@@ -98,13 +101,20 @@ export class WeightedLeastBusy extends NginxLeastConnections {
     const isFarLessBusy = (other: Member): boolean =>
       other.weight > minWeight &&
       (scheduled.inFlight - 1) / weight > (OVERLOAD_FACTOR * (other.inFlight + 1)) / other.weight;
+    const faster = this.#fasterServers(scheduled, candidates);
     const isFasterAndLessBusy = (other: Member): boolean =>
-      scheduled.inFlight / weight > other.inFlight / other.weight &&
-      this.#times?.isFarSlower(scheduled, other) === true;
+      faster.has(other) && scheduled.inFlight / weight > other.inFlight / other.weight;
     const substitutes = candidates.filter(
       (other) => (isFarLessBusy(other) || isFasterAndLessBusy(other)) && !this.#failingServers.has(other),
     );
     return substitutes.length === 0 ? scheduled : this.leastBusyOf(substitutes);
+  }
+
+  /** The servers that are far faster than `scheduled`, unless they are canaries. */
+  #fasterServers(scheduled: Member, candidates: readonly Member[]): ReadonlySet<Member> {
+    const faster = candidates.filter((other) => this.#times?.isFarSlower(scheduled, other));
+    const canTakeOver = faster.length > 0 && weightOf(faster) / weightOf(this.active()) >= MIN_FASTER_SHARE;
+    return new Set(canTakeOver ? faster : []);
   }
 
   /** @internal */
@@ -115,4 +125,8 @@ export class WeightedLeastBusy extends NginxLeastConnections {
     this.#hasEqualWeights = hasEqualWeights(active);
     this.#failingServers = new Set(active.filter((member) => this.#failingServers.has(member)));
   }
+}
+
+function weightOf(members: readonly Member[]): number {
+  return sum(members.map(({ weight }) => weight));
 }

@@ -36,12 +36,11 @@ it.each([
   expect(hasStalled()).toBe(expected);
 });
 
-/** A server with the given weight, and another of weight 2. */
-function twoServers(weight: number) {
+function twoServers() {
   const clock = new VirtualClock();
   const times = new ResponseTimes(clock);
-  const member = Object.assign(new SmoothMember('a', 0), { weight });
-  const other = Object.assign(new SmoothMember('b', 1), { weight: 2 });
+  const member = new SmoothMember('a', 0);
+  const other = new SmoothMember('b', 1);
   const answer = (server: SmoothMember, ms: number, count: number): void => {
     for (let request = 0; request < count; request++) {
       const lease = times.watch(server, server.lease());
@@ -52,40 +51,28 @@ function twoServers(weight: number) {
   return { times, member, other, answer };
 }
 
-/** A server with the given weight, and a server of weight 2 whose requests take 20 ms. */
-function besideFastServer(weight: number) {
-  const { times, member, other, answer } = twoServers(weight);
+/** A server beside another whose requests take 20 ms. */
+function besideFastServer() {
+  const { times, member, other, answer } = twoServers();
   answer(other, 20, 16);
   answer(member, 20, 16);
   return (ms: number, count: number) => (answer(member, ms, count), times.isFarSlower(member, other));
 }
 
-it.each([
-  [4, 110],
-  [12, 170],
-  [100, 250],
-])('a server of weight %i is far slower than one of weight 2 that takes 20 ms if it takes over %i ms', (weight, ms) => {
-  const isSlowAfter = besideFastServer(weight);
-  expect([isSlowAfter(ms, 16), isSlowAfter(ms + 1, 16)]).toEqual([false, true]);
+it('a server is far slower than one that takes 20 ms if it takes over 250 ms', () => {
+  const isSlowAfter = besideFastServer();
+  expect([isSlowAfter(250, 16), isSlowAfter(251, 16)]).toEqual([false, true]);
 });
 
 it('a server is far slower only while five of its last 16 requests were slow', () => {
-  const isSlowAfter = besideFastServer(4);
+  const isSlowAfter = besideFastServer();
   const verdicts = [isSlowAfter(2000, 4), isSlowAfter(2000, 1), isSlowAfter(20, 11), isSlowAfter(20, 1)];
   expect(verdicts).toEqual([false, true, true, false]);
 });
 
 it('a server is not far slower if the other has slowed down as much', () => {
-  const { times, member, other, answer } = twoServers(2);
+  const { times, member, other, answer } = twoServers();
   for (const ms of [20, 400]) for (const server of [other, member]) answer(server, ms, 16);
-  expect(times.isFarSlower(member, other)).toBe(false);
-});
-
-it('a server is not far slower than a canary because its first few requests were fast', () => {
-  const { times, member, other, answer } = twoServers(38);
-  answer(other, 20, 16);
-  answer(member, 20, 3);
-  answer(member, 600, 16);
   expect(times.isFarSlower(member, other)).toBe(false);
 });
 

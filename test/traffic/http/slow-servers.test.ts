@@ -32,9 +32,8 @@ function load(weights: Weights, callers: number, durationOf: (node: string) => n
 
 it.each<[string, Weights, number]>([
   ['HTTP', { a: 2, b: 1, c: 1 }, 2000],
-  ['HTTP', { a: 4, b: 1, c: 1 }, 200],
-  ['HTTP', { a: 95, b: 5 }, 2000],
-  ['HTTP', { a: 400, b: 100, c: 100 }, 200],
+  ['HTTP', { a: 4, b: 1, c: 1 }, 300],
+  ['HTTP', { a: 400, b: 100, c: 100 }, 300],
   ['TCP', { a: 4, b: 1, c: 1 }, 2000],
 ])('over %s with the weights %j, a server loses its share while it takes %i ms', (protocol, weights, slowMs) => {
   let durationMs = 20;
@@ -68,13 +67,13 @@ it('a server loses its share if it hangs before its first response', () => {
 
 it('a server that holds a long stream gets its share back after it has recovered', () => {
   let durationMs = 2000;
-  const { balancer, shareIn } = load({ a: 4, b: 1 }, 1, (node) => (node === 'a' ? durationMs : 20));
+  const { balancer, shareIn } = load({ a: 4, b: 1, c: 1 }, 1, (node) => (node === 'a' ? durationMs : 20));
   balancer.pickNode('a');
   shareIn(15_000);
   expect(shareIn(10_000)).toBeLessThan(5);
   durationMs = 20;
   shareIn(10_000);
-  expect(shareIn(2000)).toBeCloseTo(80, -0.5);
+  expect(shareIn(2000)).toBeCloseTo(67, -0.5);
 });
 
 it.each([2, 16])('a canary keeps its share among %i callers if it is eight times as fast', (callers) => {
@@ -85,8 +84,9 @@ it.each([2, 16])('a canary keeps its share among %i callers if it is eight times
 it.each([
   [5, 2],
   [10, 20],
-  [20, 80],
-  [25, 150],
+  [20, 10],
+  [25, 10],
+  [40, 150],
 ])(
   'a canary of weight %i keeps its share if it takes %i ms, and the other server has always taken 600',
   (share, canaryMs) => {
@@ -94,6 +94,19 @@ it.each([
     expect(shareIn(200_000)).toBeCloseTo(share, -0.3);
   },
 );
+
+it('a canary keeps its share if the other server was once as fast', () => {
+  let mainMs = 15;
+  const { shareIn } = load({ a: 5, b: 95 }, 16, (node) => (node === 'a' ? 10 : mainMs));
+  shareIn(2000);
+  mainMs = 300;
+  expect(shareIn(60_000)).toBeCloseTo(5, 0);
+});
+
+it('a fast canary keeps its share beside many servers of little more weight', () => {
+  const { shareIn } = load({ a: 1, b: 2, c: 2, d: 2, e: 3 }, 4, (node) => (node === 'a' ? 10 : 600));
+  expect(shareIn(200_000)).toBeCloseTo(10, 0);
+});
 
 it.each([2, 16])('a canary keeps its share among %i callers if a twentieth of all requests is slow', (callers) => {
   const random = seededRandom(1);
@@ -108,7 +121,7 @@ it('a server loses its share if it is slow, although a twentieth of the requests
   expect(shareIn(60_000)).toBeLessThan(10);
 });
 
-/** Four callers send 400 requests to a main server of weight 80 and a canary of weight 20. Returns the canary's count. */
+/** Four callers send 400 requests to a main server of weight 60 and a canary of weight 40. Returns the canary's count. */
 async function countAtCanary(respond: (isCanary: boolean, count: number) => [ms: number, response: Response]) {
   const clock = new VirtualClock();
   let [sent, count] = [0, 0];
@@ -118,8 +131,8 @@ async function countAtCanary(respond: (isCanary: boolean, count: number) => [ms:
     return new Promise((resolve) => clock.after(ms, () => resolve(response)));
   };
   const servers = [
-    { url: 'main.test', weight: 80 },
-    { url: 'canary.test', weight: 20 },
+    { url: 'main.test', weight: 60 },
+    { url: 'canary.test', weight: 40 },
   ];
   await using api = balancedFetch({ servers, fetch, clock });
   const call = async (): Promise<void> => {
@@ -136,7 +149,7 @@ it.each<[string, (count: number) => Response]>([
   ['a 401 for all but a public route', (count) => new Response('', { status: count % 7 === 0 ? 200 : 401 })],
 ])('a canary keeps its share if it answers at once with %s', async (_, refuse) => {
   expect(await countAtCanary((isCanary, count) => (isCanary ? [2, refuse(count)] : [200, new Response('ok')]))).toBe(
-    80,
+    160,
   );
 });
 
@@ -159,10 +172,11 @@ it('a server keeps its share if callers have left the bodies of its 404 response
   const servers = [
     { url: 'main.test', weight: 4 },
     { url: 'small.test', weight: 1 },
+    { url: 'other.test', weight: 1 },
   ];
   await using api = balancedFetch({ servers, fetch, clock });
   for (let burst = 0; burst < 2; burst++) {
-    const responses = await drive(clock, Promise.all(Array.from({ length: 10 }, () => api.fetch('/'))));
+    const responses = await drive(clock, Promise.all(Array.from({ length: 12 }, () => api.fetch('/'))));
     expect(responses.filter(({ ok }) => !ok)).toHaveLength(8);
     await clock.run(11_000);
   }
