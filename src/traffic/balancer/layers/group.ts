@@ -45,27 +45,26 @@ export class Group<Key, Context> {
     this.balancer = balancer;
   }
 
-  /** How many servers should be healthy. Starting servers do not count while others carry the load. */
-  get expected(): number {
-    return this.available > 0 ? this.hosts - this.#startingCount : this.hosts;
-  }
-
-  /** The healthy fraction of the expected servers, apart from those in maintenance. Panic mode depends on it. */
+  /**
+   * The healthy fraction on which panic mode depends. Servers in maintenance do not count, nor do starting servers while
+   * others carry the load.
+   */
   get healthyShare(): number {
-    return this.available / (this.expected - this.#maintenanceCount);
+    const starting = this.available > 0 ? this.#startingCount : 0;
+    return this.available / (this.hosts - starting - this.#maintenanceCount);
   }
 
   /**
    * The group's effective number of healthy servers, in which a server in slow start counts as a fraction.
    *
-   * Callers use `ready / expected` as the group's health. Adding a new server must not lower that ratio, so the result
-   * is scaled as if new servers were not expected.
+   * Callers use `ready / hosts` as the group's health. Adding a new server must not lower that ratio, so the result
+   * is scaled as if new servers were not hosts.
    */
   get ready(): number {
-    const { available, expected } = this;
+    const { available, hosts } = this;
     // If all healthy servers are new, load moves to the group gradually, unless they have replaced the old servers.
     if (this.#newServerCount === available) return this.#isEstablished ? available : this.#slowStartFractionSum;
-    return Math.min(available, this.#slowStartFractionSum * (expected / (expected - this.#newServerCount)));
+    return Math.min(available, this.#slowStartFractionSum * (hosts / (hosts - this.#newServerCount)));
   }
 
   /** Whether the group is in panic mode, in which unhealthy servers may be picked too. */

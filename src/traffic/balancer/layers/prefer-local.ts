@@ -138,7 +138,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     const weight = local.availableWeight;
     let total = weight;
     for (const other of this.#otherZones.values()) total += other;
-    const healthy = (this.#overprovisioning * local.ready) / maxWarmth(this.groups) / local.expected;
+    const healthy = (this.#overprovisioning * local.ready) / maxWarmth(this.groups) / local.hosts;
     // Without `localShareOfClients`, the last term is Infinity and has no effect.
     return Math.min(1, healthy, weight / total / this.#localShareOfClients);
   }

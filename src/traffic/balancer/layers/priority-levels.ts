@@ -53,7 +53,9 @@ export interface PriorityLevel {
  *
  * A pick costs one random number and the level's pick. A change costs O(levels log levels).
  *
- * A draining server does not count at all, nor does a server of a scale-up that has yet to pass its `HealthChecks`.
+ * A draining server does not count at all. A server of a scale-up that has yet to pass its `HealthChecks` moves load to
+ * the next level, but causes no panic.
+ *
  * With a hashing strategy, a request's key also chooses its level or zone, so keys move when load shifts.
  *
  * With `waitWhenFull`, a hedged request stays in its group too. A retry moves to the next group once it has tried all
@@ -71,7 +73,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
   readonly #random: () => number;
   /** The levels that have hosts, in order of priority. */
   #levels: readonly Group<number, Context>[] = [];
-  /** The levels to which a request may fall back. A level without load is not used for the sake of its panic. */
+  /** The levels into which full levels overflow. A level without load is not used for the sake of its panic. */
   #fallbacks: readonly Group<number, Context>[] = [];
   #loadDivision: LoadDivision = { loads: [], panics: [] };
 
@@ -105,7 +107,14 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     const kept = this.keptGroup;
     const hasLoad = kept !== undefined && this.#loadDivision.loads[this.#levels.indexOf(kept)]! > 0;
     const found = this.attempt(hasLoad ? kept : this.#drawLevel(context), context);
-    return isLease(found) ? found : this.pickFromFirst(this.#fallbacks, context);
+    if (isLease(found)) return found;
+    return this.pickFromFirst(this.#hasTriedAllHealthy() ? this.#levels : this.#fallbacks, context);
+  }
+
+  /** Whether the request is a retry or a hedge that has no healthy server left to wait for. */
+  #hasTriedAllHealthy(): boolean {
+    const tried = this.pickView?.excluded;
+    return tried !== undefined && this.#levels.every((level) => [...level.healthy()].every((node) => tried.has(node)));
   }
 
   /** Whether this layer has the server, and no healthy server at all. @internal */

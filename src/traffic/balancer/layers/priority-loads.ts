@@ -51,15 +51,14 @@ export function priorityLoads(healthShares: readonly number[], options: Priority
  * is its number of available servers, where a server in slow start counts as less than one.
  */
 export function divideLoad(
-  levels: readonly Pick<Group<number, never>, 'hosts' | 'expected' | 'available' | 'healthyShare' | 'ready'>[],
+  levels: readonly Pick<Group<number, never>, 'hosts' | 'available' | 'healthyShare' | 'ready'>[],
   overprovisioning: number,
   panicThreshold: number,
 ): LoadDivision {
-  const capacities = levels.map(({ available, expected }) => healthOf(available / expected, overprovisioning));
-  const isHealthy = sum(capacities) >= 100;
+  const isHealthy = sum(levels.map(({ available, hosts }) => healthOf(available / hosts, overprovisioning))) >= 100;
   const panics = levels.map(({ healthyShare }) => !isHealthy && healthyShare < panicThreshold);
   const warmth = maxWarmth(levels);
-  const healths = levels.map(({ ready, expected }) => healthOf(ready / warmth / expected, overprovisioning));
+  const healths = levels.map(({ ready, hosts }) => healthOf(ready / warmth / hosts, overprovisioning));
   const health = Math.min(100, sum(healths));
   if (!panics.every(Boolean)) return { loads: percentages(healths, health), panics };
   const hosts = levels.map((level) => level.hosts);

@@ -192,6 +192,14 @@ describe('panic mode', () => {
     expect(() => balancer.pick()).toThrow(expect.objectContaining({ code: 'overloaded' }));
   });
 
+  it('lets a retry use an unhealthy level without load once it has tried all healthy servers', async () => {
+    const levels = levelsOf();
+    for (const node of ['a0', 'a1', 'b0']) levels.add(node);
+    for (const node of ['a1', 'b0']) levels.setAvailable(node, false);
+    const send = (node: string) => (node === 'b0' ? node : Promise.reject(new Error('down')));
+    expect(await retrying(levels, send, { idempotent: true, backoffMs: 0 })).toBe('b0');
+  });
+
   describe('with servers in maintenance', () => {
     function setUp(...inMaintenance: string[]) {
       const levels = levelsOf();
@@ -284,33 +292,16 @@ describe.each([
     const add = (...nodes: string[]) => nodes.forEach((node) => (checks.add(node), balancer.add(node)));
     add('a0', 'a1', 'b0');
     await clock.run(10_000);
-    return { balancer, clock, add, remove: (node: string) => (balancer.remove(node), checks.remove(node)) };
+    return { balancer, clock, add };
   }
 
-  it('keeps the load on the running servers while added servers boot, but not once those have failed', async () => {
+  it('spills load while added servers boot, and sends them none', async () => {
     const down = new Set(['a2', 'a3', 'a4']);
     const { balancer, clock, add } = await start(down);
     add(...down);
     await clock.run(20_000);
-    expect(new Set(Array.from({ length: 100 }, () => balancer.pick().node))).toEqual(new Set(['a0', 'a1']));
-    down.clear();
-    await clock.run(20_000);
-    for (const node of ['a1', 'a2', 'a3', 'a4']) down.add(node);
-    await clock.run(20_000);
-    expect(shares(balancer, 100)).toHaveProperty('b');
+    expect(new Set(Array.from({ length: 100 }, () => balancer.pick().node))).toEqual(new Set(['a0', 'a1', 'b0']));
   });
-
-  it.each(['before', 'after'])(
-    'counts a server that never gets healthy if its predecessor is removed %s',
-    async (when) => {
-      const { balancer, clock, add, remove } = await start(new Set(['a2']));
-      if (when === 'before') remove('a1');
-      add('a2');
-      await clock.run(20_000);
-      remove('a1');
-      expect(shares(balancer, 100)).toHaveProperty('b');
-    },
-  );
 
   it('counts a server that is down when the client starts', async () => {
     expect(shares((await start(new Set(['a1']))).balancer, 100)).toHaveProperty('b');
@@ -326,8 +317,34 @@ describe('`PriorityLevels` with servers that have not been healthy yet', () => {
     const slowStart = new SlowStart(levels, { windowMs: 100_000, now: () => clock.now() });
     const balancer = new HealthGate(slowStart, { source: allOf(checks) });
     const add = (...nodes: string[]) => nodes.forEach((node) => (checks.add(node), balancer.add(node)));
-    return { balancer, levels, clock, down, add };
+    const remove = (node: string) => (balancer.remove(node), checks.remove(node));
+    return { balancer, levels, clock, down, add, remove };
   }
+
+  it('does not panic while added servers boot, but does once those have failed', async () => {
+    const { levels, clock, down, add } = setUp();
+    add('a0', 'a1');
+    await clock.run(10_000);
+    add(...down.add('a2').add('a3').add('a4'));
+    await clock.run(20_000);
+    expect(levels.levels).toMatchObject([{ available: 2, panics: false }]);
+    down.clear();
+    await clock.run(20_000);
+    down.add('a2').add('a3').add('a4');
+    await clock.run(20_000);
+    expect(levels.levels).toMatchObject([{ available: 2, panics: true }]);
+  });
+
+  it.each(['before', 'after'])('counts them towards panic if their predecessors are removed %s', async (when) => {
+    const { levels, clock, down, add, remove } = setUp();
+    add('a0', 'a1', 'a2');
+    await clock.run(10_000);
+    if (when === 'before') ['a1', 'a2'].forEach(remove);
+    add(...down.add('a3').add('a4'));
+    await clock.run(20_000);
+    ['a1', 'a2'].forEach(remove);
+    expect(levels.levels).toMatchObject([{ available: 1, panics: true }]);
+  });
 
   it('panics and uses them once the last running server is removed', async () => {
     const { balancer, clock, down, add } = setUp();
