@@ -14,6 +14,7 @@ import { ExtendedWindow } from '../breaker/outcome-window.js';
 import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from '../calls/repeating.js';
 import { discard, responseFailureOf, tryClassify } from '../http-answers.js';
 import type { CallOptions } from '../policy.js';
+import { breakerVerdictOf, isNotYet, type Verdict } from '../verdict.js';
 
 /** Options of {@link Failover}. */
 export interface FailoverOptions extends RepeatRules {
@@ -38,7 +39,7 @@ export interface FailoverOptions extends RepeatRules {
    * again. Unless you set `windowMs` or `windowCalls`, a target with rare calls is judged by its last 20 calls (or
    * `minCalls`, if that is more), as long as another target is up.
    *
-   * @defaultValue the defaults of `CircuitBreaker`
+   * @defaultValue the defaults of `CircuitBreaker`, except that errors of the kind `not-yet` count
    */
   readonly breaker?: CircuitBreakerOptions;
   /** Called when the active target changes. Only for `standby`. */
@@ -59,7 +60,9 @@ export interface FailoverStatus {
  * `setAvailable(target, true)` resets the target's breaker. Call it when the target's health changes, not after every
  * check.
  *
- * Each target has a circuit breaker (the `breaker` option), which also opens when calls are rare.
+ * Each target has a circuit breaker (the `breaker` option), which also opens when calls are rare. Errors of the kind
+ * `not-yet` open it too, so that calls go straight to a leader. A target that last answered with such an error is still
+ * asked when no other target is left, so a new leader is found at once.
  */
 export class Failover {
   readonly #targets: readonly string[];
@@ -68,6 +71,8 @@ export class Failover {
   readonly #isStandby: boolean;
   /** The index of the current target. In `active` mode, the next target in round-robin order. */
   #current = 0;
+  /** The indexes of the targets whose last answer was of the kind `not-yet`. */
+  readonly #followers = new Set<number>();
 
   /** @throws InvalidOptionError */
   constructor(options: FailoverOptions) {
@@ -85,7 +90,7 @@ export class Failover {
     this.#options = options;
     const extend: ExtendWindow = (window, minCalls) =>
       new ExtendedWindow(window, minCalls, () => this.#hasSpareTarget());
-    this.#breakers = this.#targets.map(() => new CircuitBreaker(options.breaker, extend));
+    this.#breakers = this.#targets.map(() => new CircuitBreaker(options.breaker, extend, judgeTarget));
   }
 
   /**
@@ -103,20 +108,30 @@ export class Failover {
     let response: T | undefined;
     let mayBeDone = false;
     try {
-      for (const index of this.#order()) {
+      const order = this.#order();
+      for (const [position, index] of order.entries()) {
         const attempt = { hasStarted: false };
+        const isLastResort = position >= this.#targets.length;
+        const call = (signal: AbortSignal | undefined): T | Promise<T> => {
+          attempt.hasStarted = true;
+          return task(this.#targets[index]!, signal);
+        };
         try {
-          const result = await this.#breakers[index]!.run((signal) => {
-            attempt.hasStarted = true;
-            return task(this.#targets[index]!, signal);
-          }, options);
+          if (isLastResort && this.#isUnavailable(index)) continue;
+          const result = await (isLastResort
+            ? call(checkSignal(options.signal))
+            : this.#breakers[index]!.run(call, options));
           const failure = responseFailureOf(result);
+          this.#followers.delete(index);
+          if (isLastResort && failure === undefined && !this.#isUnavailable(index)) this.#breakers[index]!.force(null);
           if (failure === undefined || tryClassify(() => this.#shouldFailOver(failure)) !== true) return result;
           discard(response);
           response = result;
           mayBeDone ||= mayHaveBeenDone(failure, this.#options);
         } catch (error) {
           checkSignal(options.signal);
+          if (attempt.hasStarted) this.#recordError(index, error);
+          else if (this.#followers.has(index)) order.push(index);
           if (attempt.hasStarted && !this.#shouldFailOver(error)) throw afterEffects(mayBeDone, error);
           mayBeDone ||= mayHaveBeenDone(error, this.#options);
           // A target's own error is more informative than `circuit-open`.
@@ -174,13 +189,22 @@ export class Failover {
     return usable.length > 1;
   }
 
+  #isUnavailable(index: number): boolean {
+    return this.#breakers[index]!.status().forced;
+  }
+
+  #recordError(index: number, error: unknown): void {
+    if (isNotYet(error)) this.#followers.add(index);
+    else this.#followers.delete(index);
+  }
+
   /** Whether a failed call may be retried on the next target. */
   #shouldFailOver(error: unknown): boolean {
     return canRepeat(error, this.#options) && isWorthRepeating(error, this.#options);
   }
 
   /** The target indexes, in the order in which a call tries them. */
-  #order(): readonly number[] {
+  #order(): number[] {
     let first = this.#isStandby && this.#options.failback !== 'manual' ? 0 : this.#current;
     const { length } = this.#targets;
     if (!this.#isStandby) {
@@ -216,4 +240,9 @@ export class Failover {
     if (index >= 0) return index;
     throw new InvalidOptionError('target', target, `one of: ${this.#targets.join(', ')}`);
   }
+}
+
+/** The default `judge` of the targets' breakers. */
+function judgeTarget(error: unknown, signal: AbortSignal | undefined): Verdict {
+  return isNotYet(error) && signal?.aborted !== true ? 'failed' : breakerVerdictOf(error, signal);
 }

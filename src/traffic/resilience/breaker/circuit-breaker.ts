@@ -99,7 +99,11 @@ const OPTION_KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs 
   onStateChange random clock`;
 
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
-function checkBreaker(options: CircuitBreakerOptions, extend?: ExtendWindow): BreakerSettings {
+function checkBreaker(
+  options: CircuitBreakerOptions,
+  extend?: ExtendWindow,
+  judge = breakerVerdictOf,
+): BreakerSettings {
   checkOptions('options', options);
   checkOptionKeysLite('CircuitBreaker', options, OPTION_KEYS);
   const { windowMs, windowCalls, onStateChange } = options;
@@ -127,7 +131,7 @@ function checkBreaker(options: CircuitBreakerOptions, extend?: ExtendWindow): Br
     ),
     countsLateProbes: options.probeTimeoutMs === undefined,
     slowCallMs: slowCallMs ?? Infinity,
-    judge: checkFunction('judge', options.judge ?? breakerVerdictOf),
+    judge: checkFunction('judge', options.judge ?? judge),
     random: numberSource('random', options.random, systemRandom),
     ...(onStateChange !== undefined && { onStateChange: checkFunction('onStateChange', onStateChange) }),
   };
@@ -207,9 +211,9 @@ export class CircuitBreaker implements Policy {
   /** @throws InvalidOptionError */
   constructor(options?: CircuitBreakerOptions);
   /** @internal */
-  constructor(options: CircuitBreakerOptions | undefined, extend: ExtendWindow);
-  constructor(options: CircuitBreakerOptions = {}, extend?: ExtendWindow) {
-    this.#settings = checkBreaker(options, extend);
+  constructor(options: CircuitBreakerOptions | undefined, extend: ExtendWindow, defaultJudge: typeof breakerVerdictOf);
+  constructor(options: CircuitBreakerOptions = {}, extend?: ExtendWindow, defaultJudge?: typeof breakerVerdictOf) {
+    this.#settings = checkBreaker(options, extend, defaultJudge);
     this.#clock = checkClock(options.clock);
   }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { OverloadedError } from 'quorate/core';
+import { OverloadedError, QuorateError } from 'quorate/core';
 import { Failover, type FailoverOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 import { uncaughtDuring } from '../../../replication/raft/node-cluster.js';
@@ -230,3 +230,43 @@ it.each([
     }
   },
 );
+
+describe('Failover with targets that answer `not-leader`', () => {
+  async function findLeader() {
+    const { failover, clock, switches } = new Regions();
+    const ask = async (leader: string): Promise<string[]> => {
+      const asked: string[] = [];
+      const task = (target: string): void => {
+        asked.push(target);
+        if (target !== leader) throw new QuorateError('not-leader', 'ask the leader');
+      };
+      await failover.run(task).catch(() => {});
+      return asked;
+    };
+    for (let call = 0; call < 2; call++) await ask('asia');
+    return { failover, clock, switches, ask };
+  }
+
+  it('switches to the leader, and stops asking the followers', async () => {
+    const { ask, switches } = await findLeader();
+    expect([await ask('asia'), switches.at(-1)]).toEqual([['asia'], 'asia']);
+  });
+
+  it('asks the followers as a last resort, and switches to a new leader at once', async () => {
+    const { ask, switches } = await findLeader();
+    expect(await ask('nobody')).toEqual(['asia', 'eu', 'us']);
+    expect([(await ask('us')).at(-1), await ask('us'), switches.at(-1)]).toEqual(['us', ['us'], 'us']);
+  });
+
+  it('does not ask a follower that is unavailable', async () => {
+    const { ask, failover } = await findLeader();
+    failover.setAvailable('eu', false);
+    expect(await ask('eu')).toEqual(['asia', 'us']);
+  });
+
+  it('stops asking a follower that has failed in another way', async () => {
+    const { ask, failover } = await findLeader();
+    await failover.run(() => Promise.reject(new Error('down'))).catch(() => {});
+    expect(await ask('eu')).not.toContain('eu');
+  });
+});
