@@ -122,9 +122,13 @@ export class ServerLease implements OpenListItem {
     this.#load?.markAsStream();
   }
 
-  /** Stops counting the attempt as load, and counts a success, since the way a tunnel ends is never the server's failure. */
+  /** Stops counting the attempt as load. */
   markAsTunnel(): void {
     this.#load?.done();
+  }
+
+  /** Counts a success now, since the way a TCP connection ends is never the server's failure. */
+  markAsConnected(): void {
     this.#recordResult?.(false);
   }
 

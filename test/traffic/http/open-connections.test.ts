@@ -94,6 +94,22 @@ it("a user's balancer counts open WebSockets", async () => {
   expect(await addServerAndAsk()).toBe('bbbb');
 });
 
+it('a WebSocket that opens between failed requests does not delay the ejection of its server', async () => {
+  const failing = await SmallServer.http((_, response) => response.writeHead(500).end());
+  failing.onUpgrade((_, socket) => socket.write('HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n'));
+  const standby = await SmallServer.http((_, response) => response.end());
+  const servers = [failing, standby].map(({ node }, priority) => ({ node, priority }));
+  const bench = await ProxyFixture.start([], { servers });
+  for (let i = 0; i < 5; i++) {
+    const socket = bench.connect().on('error', () => {});
+    onTestFinished(() => void socket.destroy());
+    socket.write(upgrade);
+    await once(socket, 'data');
+    await bench.ask();
+  }
+  expect(bench.proxy.status()[0]!.state).toBe('ejected');
+});
+
 it('both sockets of a tunnel have TCP keep-alive', async () => {
   const { open } = await startWithOpenEnds();
   const setKeepAlive = vi.spyOn(Socket.prototype, 'setKeepAlive');

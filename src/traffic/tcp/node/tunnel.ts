@@ -147,7 +147,7 @@ export class Tunnel {
     if (client.destroyed) return this.destroy();
     this.#state = 'open';
     this.#cancelTimer?.();
-    this.#serverLease!.markAsTunnel();
+    this.#serverLease!.markAsConnected();
     prepare(upstream);
     if (proxyProtocol) upstream.write(proxyHeaderFor(client, proxyProtocol));
     client.pipe(upstream).pipe(client);
