@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { HealthChecks, rollingRestart } from 'quorate/health';
 import { dnsEndpoints } from 'quorate/health/node';
@@ -7,7 +7,7 @@ import { VirtualClock } from 'quorate/testing';
 const never = () => new Promise<never>(() => {});
 
 describe('`dnsEndpoints` in an outage of ten minutes', () => {
-  async function countQueries(code: string, refreshes: boolean): Promise<number> {
+  async function countQueries(code: string, refreshes: boolean, onError = () => {}): Promise<number> {
     const clock = new VirtualClock();
     let queries = 0;
     const resolve4 = () =>
@@ -21,7 +21,7 @@ describe('`dnsEndpoints` in an outage of ten minutes', () => {
       resolver,
       clock,
       random: seededRandom(1),
-      onError() {},
+      onError,
     });
     await source.next();
     for (let second = 0; second < 600; second++) {
@@ -36,6 +36,15 @@ describe('`dnsEndpoints` in an outage of ten minutes', () => {
     ['ESERVFAIL', true],
   ])('queries about every `minIntervalMs` after %s, with `refresh`: %s', async (code, refreshes) => {
     expect([19, 20, 21]).toContain(await countQueries(code, refreshes));
+  });
+
+  it.each([
+    ['ENOTFOUND', false],
+    ['ESERVFAIL', true],
+  ])('backs off its reports of %s, with `refresh`: %s', async (code, refreshes) => {
+    const onError = vi.fn();
+    await countQueries(code, refreshes, onError);
+    expect([3, 4, 5]).toContain(onError.mock.calls.length);
   });
 
   it('backs off further while DNS fails', async () => {

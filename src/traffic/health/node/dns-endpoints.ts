@@ -113,7 +113,7 @@ export class DnsError extends QuorateError {
  * The server lists that {@link dnsEndpoints} gets from DNS. Any number of consumers can share it.
  *
  * You can call `refresh()` whenever requests begin to fail, because it also respects `minIntervalMs`. While the name
- * has no records, it queries every `minIntervalMs`.
+ * has no records, it queries every `minIntervalMs`. In an outage, its reports back off up to `maxIntervalMs`.
  */
 export class DnsEndpoints implements EndpointSource {
   readonly #name: string;
@@ -133,6 +133,8 @@ export class DnsEndpoints implements EndpointSource {
   #notBefore = -Infinity;
   /** The number of consecutive failures. */
   #failures = 0;
+  /** In an outage, a query that is scheduled before this time is not reported. */
+  #quietUntil = -Infinity;
   /** The last good answer to each question. */
   readonly #answers = new Map<DnsQuestion, readonly Endpoint[]>();
   #latestEndpoints: readonly Endpoint[] | undefined;
@@ -247,8 +249,10 @@ export class DnsEndpoints implements EndpointSource {
     const answers = outcomes.filter(
       (outcome): outcome is DnsAnswer => !('error' in outcome) && outcome.endpoints.length > 0,
     );
+    const isQuiet = answers.length === 0 && this.#wakeAt < this.#quietUntil;
     if (answers.length > 0) {
       this.#failures = 0;
+      this.#quietUntil = -Infinity;
       this.#notBefore = now + this.#intervals.minIntervalMs;
       const ttlMs = Math.min(...answers.map((answer) => answer.ttlMs));
       this.#scheduleQuery(now + delayAfterAnswer(ttlMs, this.#intervals, this.#random));
@@ -259,6 +263,7 @@ export class DnsEndpoints implements EndpointSource {
         outcomes.some((outcome) => 'error' in outcome),
       );
     }
+    if (isQuiet) return;
     const errors = outcomes.map((outcome) => ('error' in outcome ? outcome.error : outcome.fault)).filter(Boolean);
     if (errors.length > 0 || answers.length === 0) this.#report(new DnsError(this.#name, errors, answers.length > 0));
   }
@@ -268,6 +273,7 @@ export class DnsEndpoints implements EndpointSource {
     const { minIntervalMs, retryMs } = this.#intervals;
     const firstMs = this.#latestEndpoints === undefined ? retryMs : minIntervalMs;
     const backoffMs = delayAfterFailure(++this.#failures, firstMs, this.#intervals, this.#random);
+    if (this.#wakeAt >= this.#quietUntil) this.#quietUntil = now + backoffMs;
     const usualMs = Math.max(firstMs, minIntervalMs);
     this.#notBefore = now + Math.min(backoffMs, usualMs);
     const maxMs = hasDnsFailed ? Infinity : delayAfterAnswer(usualMs, this.#intervals, this.#random);
