@@ -13,8 +13,10 @@ const startsWith = (words: string): RegExp => new RegExp(String.raw`^${LEADING_T
 
 const DATA = startsWith('SELECT|INSERT|UPDATE|DELETE|REPLACE|MERGE|WITH|VALUES|SAVEPOINT');
 const HARMLESS_IN_MYSQL = startsWith(String.raw`SHOW|DO|RELEASE|SET(?![^]*(?:autocommit|password|statement))`);
-const COMMITS_IN_MYSQL = startsWith('CREATE|ALTER|DROP|RENAME|TRUNCATE|GRANT|REVOKE|LOCK|ANALYZE|OPTIMIZE|FLUSH');
-const LOCKS_TABLES = startsWith('LOCK|FLUSH');
+const COMMITS_IN_MYSQL = /* @__PURE__ */ startsWith(
+  'CREATE|ALTER|DROP|RENAME|TRUNCATE|GRANT|REVOKE|LOCK|ANALYZE|OPTIMIZE|FLUSH',
+);
+const LOCKS_TABLES = /* @__PURE__ */ startsWith('LOCK|FLUSH');
 const CONTROL = {
   begin: startsWith(String.raw`BEGIN(?!\s+NOT\b)|START\s+TRANSACTION`),
   commit: startsWith('COMMIT|END'),

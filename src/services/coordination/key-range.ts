@@ -2,7 +2,7 @@
 export type KeyRange = readonly [string, string];
 
 /** An upper bound for all keys: the highest code point, repeated beyond the maximum key length. */
-const END = '\u{10ffff}'.repeat(257);
+const END = /* @__PURE__ */ '\u{10ffff}'.repeat(257);
 
 /** Returns the range of keys with a prefix, in code point order. */
 export function rangeOf(prefix: string): KeyRange {

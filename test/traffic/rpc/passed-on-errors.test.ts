@@ -236,20 +236,13 @@ describe('the response to a passed-on refusal', () => {
   });
 
   it.each([
-    ['an overload, which its version 1.0.0 would retry', new RequestError('overloaded', '')],
-    ['an error whose own outcome is unknown', new RequestError('sold-out', '', { outcome: 'unknown' })],
-  ])('says `unknown` to `httpClient` for %s', async (_, error) => {
-    const handler = httpHandler(serve(() => Promise.reject(markCallResult(error))));
-    const headers = { accept: 'application/json', 'timeout-ms': '5000' };
-    const response = await handler(new Request('http://shop/shop/buy', { method: 'POST', headers }));
-    expect(await response.json()).toMatchObject({ code: error.code, outcome: 'unknown' });
-  });
-
-  it.each([
-    ['grpc-node-quorate', 'failed'],
-    ['grpc-go/1.60.0', 'unknown'],
-  ])('has the matching outcome for the gRPC client %s', async (agent, outcome) => {
-    await using grpc = await openGrpcServer(serve(), { listen: { host: '127.0.0.1', port: 0 } });
+    ['grpc-node-quorate', 'failed', new RequestError('sold-out', '')],
+    ['grpc-node-quorate', 'unknown', new RequestError('overloaded', '')], // its version 1.0.0 would retry this
+    ['grpc-node-quorate', 'unknown', new RequestError('sold-out', '', { outcome: 'unknown' })],
+    ['grpc-go/1.60.0', 'unknown', new RequestError('sold-out', '')],
+  ])('tells the gRPC client %s the outcome %s (%#)', async (agent, outcome, error) => {
+    const server = serve(() => Promise.reject(markCallResult(error)));
+    await using grpc = await openGrpcServer(server, { listen: { host: '127.0.0.1', port: 0 } });
     const session = connectHttp2(`http://127.0.0.1:${grpc.port}`);
     const headers = { ':method': 'POST', ':path': '/shop/buy', 'content-type': 'application/grpc+json' };
     const call = session

@@ -71,8 +71,8 @@ export class Failover {
   readonly #isStandby: boolean;
   /** The index of the current target. In `active` mode, the next target in round-robin order. */
   #current = 0;
-  /** The indexes of the targets whose last answer was of the kind `not-yet`. */
-  readonly #followers = new Set<number>();
+  /** For each target, whether its last answer was of the kind `not-yet`. */
+  readonly #isFollower: boolean[] = [];
 
   /** @throws InvalidOptionError */
   constructor(options: FailoverOptions) {
@@ -110,28 +110,27 @@ export class Failover {
     try {
       const order = this.#order();
       for (const [position, index] of order.entries()) {
-        const attempt = { hasStarted: false };
+        const breaker = this.#breakers[index]!;
         const isLastResort = position >= this.#targets.length;
+        const attempt = { hasStarted: false };
         const call = (signal: AbortSignal | undefined): T | Promise<T> => {
           attempt.hasStarted = true;
           return task(this.#targets[index]!, signal);
         };
         try {
-          if (isLastResort && this.#isUnavailable(index)) continue;
-          const result = await (isLastResort
-            ? call(checkSignal(options.signal))
-            : this.#breakers[index]!.run(call, options));
+          if (isLastResort && breaker.status().forced) continue;
+          const result = await (isLastResort ? call(checkSignal(options.signal)) : breaker.run(call, options));
           const failure = responseFailureOf(result);
-          this.#followers.delete(index);
-          if (isLastResort && failure === undefined && !this.#isUnavailable(index)) this.#breakers[index]!.force(null);
+          this.#isFollower[index] = false;
+          if (isLastResort && failure === undefined && !breaker.status().forced) breaker.force(null);
           if (failure === undefined || tryClassify(() => this.#shouldFailOver(failure)) !== true) return result;
           discard(response);
           response = result;
           mayBeDone ||= mayHaveBeenDone(failure, this.#options);
         } catch (error) {
           checkSignal(options.signal);
-          if (attempt.hasStarted) this.#recordError(index, error);
-          else if (this.#followers.has(index)) order.push(index);
+          if (attempt.hasStarted) this.#isFollower[index] = isNotYet(error);
+          else if (this.#isFollower[index]) order.push(index);
           if (attempt.hasStarted && !this.#shouldFailOver(error)) throw afterEffects(mayBeDone, error);
           mayBeDone ||= mayHaveBeenDone(error, this.#options);
           // A target's own error is more informative than `circuit-open`.
@@ -189,15 +188,6 @@ export class Failover {
     return usable.length > 1;
   }
 
-  #isUnavailable(index: number): boolean {
-    return this.#breakers[index]!.status().forced;
-  }
-
-  #recordError(index: number, error: unknown): void {
-    if (isNotYet(error)) this.#followers.add(index);
-    else this.#followers.delete(index);
-  }
-
   /** Whether a failed call may be retried on the next target. */
   #shouldFailOver(error: unknown): boolean {
     return canRepeat(error, this.#options) && isWorthRepeating(error, this.#options);
@@ -244,5 +234,5 @@ export class Failover {
 
 /** The default `judge` of the targets' breakers. */
 function judgeTarget(error: unknown, signal: AbortSignal | undefined): Verdict {
-  return isNotYet(error) && signal?.aborted !== true ? 'failed' : breakerVerdictOf(error, signal);
+  return isNotYet(error) ? 'failed' : breakerVerdictOf(error, signal);
 }
