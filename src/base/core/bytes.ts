@@ -70,7 +70,7 @@ export function compactBytes(bytes: Uint8Array): Uint8Array {
  */
 export function isBytes(value: unknown): value is Uint8Array {
   if (value instanceof Uint8Array) return true;
-  return ArrayBuffer.isView(value) && Object.prototype.toString.call(value) === '[object Uint8Array]';
+  return ArrayBuffer.isView(value) && {}.toString.call(value) === '[object Uint8Array]';
 }
 
 /**

@@ -337,7 +337,7 @@ export function replaySnapshot(state: LeaderLogState, snapshot: SnapshotHeader):
 
 /** The error for a journal that lacks entries. Restoring an older copy is not a remedy: votes would be lost. */
 export function inconsistentJournalError(problem: string): QuorateError {
-  const remedy = 'do not restart on it; replace the member with a new one';
+  const remedy = 'do not restart on it; replace the member';
   return new QuorateError('journal-inconsistent', `the journal ${problem}; ${remedy}`);
 }
 
