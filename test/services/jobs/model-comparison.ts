@@ -90,10 +90,21 @@ async function runSteps(
   return answers;
 }
 
-/** Runs the same random calls on `engine` and on the model, and compares the responses. */
-export async function compareWithModel(engine: JobEngine, numRuns: number, prefix = 'q'): Promise<void> {
+const CLAIM: Step = { type: 'claim', pick: 0, key: null, priority: 0, children: 0, ms: 0, keyConcurrency: 1 };
+
+/**
+ * Runs the same random calls on `engine` and on the model, and compares the responses.
+ *
+ * @param endsWithClaim - for an engine that leaves it to the next claim to unblock a parent
+ */
+export async function compareWithModel(
+  engine: JobEngine,
+  numRuns: number,
+  prefix = 'q',
+  { endsWithClaim = false } = {},
+): Promise<void> {
   let queues = 0;
-  const steps = fc.array(step, { maxLength: 100, size: 'max' });
+  const steps = fc.array(step, { maxLength: 100, size: 'max' }).map((all) => (endsWithClaim ? [...all, CLAIM] : all));
   const property = fc.asyncProperty(steps, fc.boolean(), async (steps, hasRate) => {
     const queue = `${prefix}${queues++}`;
     const model = new ModelEngine(new VirtualClock(0, 1.8e12), { reopensParents: true });

@@ -289,7 +289,9 @@ export function transactionCases(here: DatabaseFixture): void {
 
   it('matches the model, with calls in transactions that began several calls earlier', async () => {
     const { jobs } = await setUp();
-    await compareWithModel(inOldTransactions(jobs.engine, here), budget(isServer ? 5 : 2, 200), `t${names}-`);
+    await compareWithModel(inOldTransactions(jobs.engine, here), budget(isServer ? 5 : 2, 200), `t${names}-`, {
+      endsWithClaim: true,
+    });
   });
 }
 
