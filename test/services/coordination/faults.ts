@@ -21,8 +21,11 @@ export interface FaultSetup {
 export function testFaults({ port, open, program }: FaultSetup): void {
   it.concurrent('reports an unknown outcome for a write that times out, and reconnects', async () => {
     await using relay = await Relay.open(port());
-    await using store = await open(relay.port, { callTimeoutMs: 1000 });
-    await store.put('silence', '1');
+    // On a busy machine, even the setup can exceed this timeout.
+    let opened!: CoordinationStore;
+    await until(async () => Boolean((opened = await open(relay.port, { callTimeoutMs: 1000 }))));
+    await using store = opened;
+    await until(async () => (await store.put('silence', '1')) > 0n);
     relay.freeze();
     await expect(store.put('silence', '2')).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
     await until(async () => (await store.get('silence')) !== null);
