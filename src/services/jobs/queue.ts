@@ -62,6 +62,8 @@ export interface SendOptions extends CallOptions {
    *
    * With `query`, the job is added as a new one, and merged after the commit. Its id then no longer exists.
    *
+   * The waiting job is not locked. The merge happens when a worker next looks for jobs.
+   *
    * @defaultValue none: every job is added
    */
   readonly ifWaiting?: 'replace' | 'keep' | undefined;
@@ -396,6 +398,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    *
    * With `runBy: 'workers'`, call it once: the queue's workers run the schedule until {@link Queue.unschedule}. The
    * last call then wins, unless its `version` is lower than the stored one: such a call rejects with `conflict`.
+   *
+   * The call refuses an expression that is wrong or never fires, an unknown zone, and an input that fails the schema.
    *
    * @param name - up to 64 letters, digits and `_.:-`
    * @throws InvalidOptionError; QuorateError with code `invalid-input`, `not-encodable` or `too-large`

@@ -22,6 +22,9 @@ export interface WorkerOptions extends LogOptions {
    * in the queue's `limits`. Under a `keyConcurrency` above 1, jobs with a key stay, to keep their order. So do all
    * jobs on a custom engine whose `caps.keepsRunAt` is `false`.
    *
+   * After `pause`, `clear` or `cancel` in another process, a prefetched job may still start within those 200 ms. Under
+   * a `keyConcurrency` above 1, `pause` before you `clear` or `cancel`. A debounce counts a prefetched job as started.
+   *
    * @defaultValue 0
    */
   readonly prefetch?: number;

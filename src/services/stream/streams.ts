@@ -59,6 +59,8 @@ export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {
    * no value, and any key and header name is allowed. A key or header value that is not plain text is `base64:...`.
    * Use it for the records of other programs, and to copy records exactly. Not for aggregates and projections.
    *
+   * With `'bytes'`, a key may be empty or long, and only the header name `quorate-id` is reserved.
+   *
    * @defaultValue `'json'`
    */
   readonly format?: 'json' | 'bytes';
@@ -97,6 +99,8 @@ export class Streams implements AsyncDisposable {
    * Returns a stream whose data is validated by a schema. This makes no request: the first call of one of the stream's
    * methods creates the stream if it is missing. If you set no layout or limits, methods that only read or delete do
    * not create it.
+   *
+   * `read` with `follow` and `status` always create the stream, so use `streams.streams()` in a health check.
    *
    * @param name - up to 64 letters, digits and `_.-`; on Kafka up to 249
    * @throws InvalidOptionError; QuorateError with code `not-supported` if the engine does not support `versioned`,

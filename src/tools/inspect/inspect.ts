@@ -72,6 +72,20 @@ export interface Inspection extends AsyncDisposable {
  * Scans stop after 20,000 jobs or 2.5 s, and each list gives at most 25 matches. The page then says that the result is
  * partial, and what it left out. To search all jobs of a queue, use `quorate jobs list --key`.
  *
+ * The views and their actions:
+ *
+ * - A job: its input, attempts, last error and what it waits for. Run now, retry, cancel, remove.
+ * - Delayed jobs: each job's last error and due time. Run all retries now.
+ * - A saga: the steps, waits, events and compensations of its current run. Retry, abort, settle.
+ * - A group: its partitions, and each record that it is stuck on. Retry now, skip, pause, seek.
+ * - A dead letter: its data, headers, error and stack. Replay.
+ *
+ * `/overview` returns the page's data: `/cluster` as `clusters`, and `/status` as `status`. `/views/PART/VIEW` returns
+ * the data of a view, and takes the parameters of the page's URL, as in `/views/jobs/job?queue=mail&id=7`.
+ *
+ * A job or stream engine is read only while the page is open. If it is slow, the page shows the last counts with their
+ * age. The page shows 50 queues, 50 streams and 50 groups, unhealthy ones first, and truncates long lists and strings.
+ *
  * @param parts - an app, or the objects to show by name, such as cluster members
  * @throws InvalidOptionError
  * @throws QuorateError with code `channel-in-use` when another `Inspection` uses the transport

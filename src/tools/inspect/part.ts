@@ -17,7 +17,23 @@ export interface Part {
    * @defaultValue none: the top of the page shows nothing for this part
    */
   readonly verdict?: () => Verdict | null;
-  /** The commands that operators can run, by name. @defaultValue the built-in commands for this kind of part */
+  /**
+   * The commands that operators can run, by name.
+   *
+   * The built-in commands:
+   *
+   * - A member (`openMember`, `openStore`, `RaftNode`, `ZabNode`): `snapshot`; on the leader `transfer`, `add-member`,
+   *   `remove-member`. A backup also has `promote`, and a `MultiPaxosNode` has no `transfer`.
+   * - `Membership`: `leave`.
+   * - `balancedFetch`, `reverseProxy`, `tcpProxy`: `drain`, `resume`.
+   * - `balancerPart(balancer)`: `set-weight`, `add-server`, `remove-server`.
+   * - A transaction `Coordinator`: `retry`, `abort`, `settle`. A `CommitNode`: `settle`.
+   * - `Jobs`: `pause`, `resume`, `retry`, `retry-all`, `remove`, `run-now`, `run-now-all`, `cancel`, `clear`,
+   *   `unschedule`.
+   * - `Streams`: `pause`, `resume`, `seek`, `retry`, `skip`, `replay-dead`. A stream consumer: `replay-dead`.
+   *
+   * @defaultValue the built-in commands for this kind of part
+   */
   readonly commands?: Readonly<Record<string, PartCommand>>;
   /** Calls the listener for each event from now on. Returns a function that removes the listener. @defaultValue none */
   readonly events?: (listener: (event: PartEvent) => void) => () => void;

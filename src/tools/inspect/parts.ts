@@ -28,6 +28,8 @@ import { streamViews } from './views/streams.js';
 /**
  * The parts to show, by the names used on the page and in URLs. Pass a promise for a part that is still opening. The
  * startup probe fails until the promise resolves; if it rejects, the other probes fail too.
+ *
+ * A rejection is also reported.
  */
 export type Parts = Readonly<Record<string, Part | Promise<Part>>>;
 

@@ -64,6 +64,8 @@ export interface PostgresOptions extends ServerStoreOptions {
  * The server stops waiting for a row lock after four fifths of `callTimeoutMs`. That write rejects with `unavailable`
  * and outcome `failed`.
  *
+ * A process uses up to 4 connections (`maxConnections`), and briefly more after a timeout.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `unknown-format` or
  *   `missing-package`

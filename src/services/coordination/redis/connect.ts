@@ -33,6 +33,16 @@ export interface RedisOptions extends RedisAccess, ServerStoreOptions {
  * and a lock can then have two owners that cannot be told apart. For that reason a `Mutex` on this store needs
  * `unsafe: true`. Set `maxmemory-policy noeviction`, because otherwise a full server evicts the keys of locks.
  *
+ * In a cluster, the store follows redirects, and remembers up to five nodes besides those in the URL.
+ *
+ * With Sentinel, the store uses the primary that most sentinels name, and checks its role. It leaves the old primary as
+ * soon as a sentinel announces a failover.
+ *
+ * Each call is one round trip. A process with watches polls once per `pollMs`, and lists a prefix again only after a
+ * change under it or a missed notification.
+ *
+ * A process has 2 connections, and one more to each sentinel.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */

@@ -44,6 +44,9 @@ export interface SqlStore extends CoordinationStore {
  * Creates a store in PostgreSQL 13, MariaDB 10.6, MySQL 8, SQLite 3.35 or a newer version. Writes of all clients run
  * one at a time, and the database's clock decides when sessions expire. Creating the store sends no request.
  *
+ * Up to 200 waiting writes of a process share one transaction on one connection. Each has its own conditions and
+ * revision.
+ *
  * @throws InvalidOptionError
  */
 export function sqlStore(options: SqlStoreOptions): SqlStore {

@@ -40,6 +40,9 @@ export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsO
  * Queues that hold less than a sixteenth of the limit share a reserve of another eighth, so one backlog does not stop
  * them, even if its stored errors take it beyond the limit.
  *
+ * A job whose lease expired while there was no majority stays with its worker for another 2.5 s, so that a pending
+ * result is still accepted.
+ *
  * @throws whatever `openMember` from `quorate/state/node` throws
  */
 export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobsOptions>): Promise<MemberJobs> {

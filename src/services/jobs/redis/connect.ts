@@ -42,6 +42,9 @@ export interface RedisJobsOptions extends RedisAccess, JobsOptions {
  * - A request that gets no response within 5 s is retried on a new connection, until `timeoutMs` expires. The wait
  *   doubles with each retry, so that a large request can get through a slow link.
  *
+ * A process has one connection, a second one once it has a worker or awaits a result, and one to each sentinel. They do
+ * not keep the process alive.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */

@@ -54,6 +54,14 @@ export interface ScheduleStatus {
  *
  * If the clock jumps forward, the slots in between are missed. If it jumps backwards, no slot repeats: the schedule
  * waits until the clock has caught up. Its definers report `clock-offset` if that takes more than 30 seconds.
+ *
+ * With the same `version`, or none, a definition that was replaced within the last day does not come back at once, as
+ * when an old replica restarts during a rolling update. The call warns, and the replica follows the stored definition.
+ * The last eight definitions are remembered. A process that has itself defined the stored schedule in a queue can roll
+ * back at once.
+ *
+ * A slot costs one write, and one or two reads in each definer. Each definer also polls each schedule about every 15
+ * seconds.
  */
 export interface Schedule extends AsyncDisposable {
   readonly name: string;

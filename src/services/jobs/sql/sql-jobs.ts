@@ -105,6 +105,8 @@ export class SqlJobs extends Jobs {
  * When many delayed jobs fall due together, each claim promotes 1,000 of them, and priorities apply only among promoted
  * jobs.
  *
+ * Jobs that were added by the same `Jobs` wake its workers immediately, even when added in `database.transaction`.
+ *
  * @throws InvalidOptionError
  */
 export function sqlJobs(options: SqlJobsOptions): SqlJobs {

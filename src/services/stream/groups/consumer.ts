@@ -77,6 +77,11 @@ export interface ConsumerStatus {
  *
  * A crash while a dead letter is written can duplicate it if the next owner comes more than two minutes later, or on
  * Kafka. With `database`, that happens only if the letter was replayed or dropped meanwhile.
+ *
+ * A partition that keeps failing outside the handler, as when one process cannot reach its database, goes to another
+ * process for a while.
+ *
+ * A pause or a handover ends the delay of a `RetryLaterError`, and `replayDead` waits through it.
  */
 export class Consumer implements AsyncDisposable {
   /** The consumer's group, for the lag, dead letters, `untilCaughtUp`, `pause` and `seek`. */

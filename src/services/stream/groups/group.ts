@@ -93,7 +93,11 @@ export function checkGroupName(name: string): string {
   throw new InvalidOptionError('group', name, '1 to 48 letters, digits, _ and -');
 }
 
-/** Inspects and controls a consumer group from any process, without joining it. Made by `Stream.group`. */
+/**
+ * Inspects and controls a consumer group from any process, without joining it. Made by `Stream.group`.
+ *
+ * Lag and the size of a stream are computed from offsets, so erased records and other gaps count too.
+ */
 export class Group<Data = unknown> {
   readonly name: string;
   readonly #log: Log;

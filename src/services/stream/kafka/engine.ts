@@ -63,6 +63,14 @@ export interface KafkaStreamsOptions extends StreamsOptions {
  * cover all partitions, such as `status`, wait for it. While Kafka reports the missing leader, kafkajs cannot open that
  * topic, join its groups, or list topics.
  *
+ * Read as JSON, the records of other producers look like this:
+ *
+ * - Without `quorate-id`, the id is made of topic, partition and offset.
+ * - Without a value, the data is `null`.
+ * - A binary or very long key is `base64:...`, or `hash:...` where that would have more than 255 bytes.
+ * - A repeated header has its last value.
+ * - A compression other than gzip gives `not-supported`, until you add the codec to `CompressionCodecs`.
+ *
  * @throws InvalidOptionError
  */
 export function kafkaStreams(options: KafkaStreamsOptions): Streams {

@@ -51,6 +51,11 @@ export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, St
  * the snapshot or the disk is nearly full, and otherwise up to an hour. The journal keeps its own copy of recent
  * records until later writes displace it.
  *
+ * `snapshotEveryBytes` (32 MiB) is how much of the journal is replayed at startup. Raise it with `maxKeys`, since each
+ * snapshot has 40 bytes for each key. With `maxAgeMs`, a segment file also rolls over after about an eighth of that
+ * time. The leader checks sizes every 5 s, and ages at least once a minute. Recognizing records with your own ids takes
+ * at most 30 MiB of memory, and 20 MiB in a snapshot.
+ *
  * @throws QuorateError with code `journal-missing-file` if the cluster has one member, and all files of its records
  * are missing; whatever `openMember` from `quorate/state/node` throws
  */

@@ -56,6 +56,11 @@ const GROUPS_POLL_MS = 1000;
  * partition up to it. Other programs may read these keys. They must not add entries: appends then fail with
  * `wrong-server`.
  *
+ * A process has one connection, a second one once it follows a stream, and two more for groups; with Sentinel also two
+ * to each sentinel. They do not keep the process alive.
+ *
+ * Timestamps come from the server's clock, and never decrease within a partition.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */

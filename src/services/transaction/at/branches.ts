@@ -120,6 +120,15 @@ export class AtBranches {
    * cascade to. Call it again after you change the table's columns. You can call it while branches are open. It does
    * not lock a table that is up to date.
    *
+   * If a trigger refuses changes, or its writes break a constraint, an undo in PostgreSQL (as the table's owner) or
+   * SQLite disables it within its own transaction. In MariaDB and MySQL, the trigger must allow the undo's writes.
+   *
+   * A trigger or policy can detect an undo by `current_setting('quorate.undoing', true) <> ''` in PostgreSQL, by
+   * `@quorate_undoing IS NOT NULL` in MariaDB and MySQL, and by `EXISTS (SELECT 1 FROM quorate_undoing)` in SQLite.
+   *
+   * In PostgreSQL, call `install` between changing a column's type and dropping the old type. `quorate_undo_TABLE` uses
+   * that type too.
+   *
    * @param table - the name as written in SQL: `accounts`, `shop."Order lines"`
    * @throws InvalidOptionError if changes to the table cannot be undone, for example because it has no primary key
    * @throws QuorateError with code `table-in-use` if other transactions keep the table locked, or its primary key has

@@ -49,5 +49,7 @@ export interface Participant {
 /**
  * The return value of `commit` and `abort` of a {@link Participant}: nothing, or the actual outcome if the work had
  * already been ended another way.
+ *
+ * Results other than `'committed'`, `'aborted'` and `'mixed'` are ignored.
  */
 export type Ending = HeuristicOutcome | void;

@@ -120,6 +120,9 @@ export class TransactionOperator {
    * Starts the next attempt of a waiting transaction at once. If an attempt is in progress and fails, the next one
    * follows within a second. Interrupts a compensation or confirmation that was reported as hung. Does not end a sleep or the wait for an event.
    *
+   * A compensation or confirmation counts as hung after five minutes, and the transaction then needs attention. This
+   * call aborts its signal, lets the others continue, and calls it again.
+   *
    * @throws QuorateError with code `unknown-transaction` if no transaction has this id, as {@link abort} does
    */
   async retry(id: string): Promise<void> {

@@ -116,6 +116,8 @@ export interface EventOptions {
  * The `step` argument of a saga's function: a {@link Step} that can also wait. A transaction that does nothing but wait
  * for more than a second is unloaded from memory and kept only in the store. Its deadlines stay the same across
  * restarts.
+ *
+ * A negative duration counts as 0, so you can wait until a date that may have passed.
  */
 export interface SagaStep extends Step {
   /** Waits for `ms` milliseconds. A negative time counts as 0. */
@@ -261,6 +263,12 @@ export interface SagaVersionOptions {
    * The version of the function, from 1 to 1000. Raise it when you add, remove or rename a step or a wait, and branch
    * on `step.version`. A transaction stores the version that started it, and only processes with that version or a
    * higher one run it. Operators see version 2 of `order` under the name `order~v2`.
+   *
+   * Without a new version, calls of `select` are matched by count. You may add an event to one, but a transaction needs
+   * attention if its history shows that the call waited for different events.
+   *
+   * A transaction also needs attention if the function throws before it has reached its recorded steps, or if a higher
+   * version throws a `TypeError` or `ReferenceError` outside a step.
    *
    * @defaultValue 1
    */

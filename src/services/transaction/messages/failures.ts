@@ -15,6 +15,8 @@ export interface FailureOptions {
   /**
    * The backoff after each failure of a message, in milliseconds. The last delay repeats for further failures.
    *
+   * A `Retry-After` header lengthens the delay, up to an hour.
+   *
    * @defaultValue 1 s at first, doubling up to 10 minutes; jitter shortens each delay by up to half
    */
   readonly pausesMs?: Pauses;

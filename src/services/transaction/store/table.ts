@@ -70,6 +70,12 @@ const ASYNC_COMMIT = "set_config('synchronous_commit', 'off', true)";
  *
  * Its calls stay within the share of the pool that jobs and streams use, and fail after 30 s without a connection or an
  * answer. Lease renewals go first. On PostgreSQL, one connection outside the pool listens for changes, for all parts that use the pool.
+ *
+ * A transaction of n steps takes this many forced writes (writes that wait for the disk):
+ *
+ * - Functions with `undo`: n + 2 in the store, plus those of the services.
+ * - `inDatabase`: 2n + 2, or n with the store in the same database. Two steps then take 11 statements.
+ * - XA: 3n + 2 in PostgreSQL, and 3n + 3 in MariaDB. Two steps take 17 and 24 statements.
  */
 export class TransactionTable implements TransactionStore {
   readonly database: Database;

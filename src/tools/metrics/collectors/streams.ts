@@ -18,6 +18,8 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, value
  * `everyMs`. While counting fails, the counts are omitted and `quorate_streams_up` is 0. All processes see the same
  * streams, so add this collector in only one or two processes.
  *
+ * The only labels are `stream` and `group`: a stream has up to 4 series, and a group up to 7.
+ *
  * @throws InvalidOptionError
  */
 export function streamMetrics(

@@ -65,6 +65,10 @@ export function openTestApp<Result = unknown>(
  * the clients close, and the next call or `close()` throws it. Under faults, do not call a member's objects directly: a
  * crashed process never answers. To save time, `heartbeatIntervalMs` defaults to a quarter of the election timeout.
  *
+ * Fastify's `inject`, Hono, pino on standard output, `jose`, `nanoid` and `uuid` run unchanged. So does a module's own
+ * `promisify(setTimeout)`, inside the program or `run`. The clock waits for WebCrypto and for functions such as
+ * `scrypt`.
+ *
  * @param main - runs in each process, and again at each restart: see `start` of {@link TestProgram}
  * @throws InvalidOptionError
  * @throws whatever `main` throws

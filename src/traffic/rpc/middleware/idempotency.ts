@@ -107,6 +107,8 @@ function canonicalize(value: unknown): unknown {
  * output after you return it: the server copies only arrays and plain objects for a retry, up to 256 fields in all, and
  * bytes up to 4 KiB.
  *
+ * With `store`, a call costs two reads and three writes, and later a read and two deletes.
+ *
  * @throws InvalidOptionError
  */
 export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middleware<CallContext> {

@@ -116,6 +116,9 @@ export interface TaskStatus {
  *
  * Adding a task takes one read and 3 small writes. Running it takes about 8 store requests, and one for each
  * `checkpoint`, regardless of queue length. Idle workers poll every 10 s, and new tasks wake them.
+ *
+ * Tasks start in order of their due time. Tasks that one process adds with the same due time start in the order it
+ * added them. A retried task goes to the back. Several workers may overtake each other by a few tasks.
  */
 export class Tasks<Input = unknown, Result = unknown> {
   readonly #store: CoordinationStore;

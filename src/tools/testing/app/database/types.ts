@@ -53,6 +53,9 @@ export interface DatabaseTestAppOptions<Result = unknown> extends Omit<TestAppOp
   /**
    * A migrated in-process database, which stays open. PGlite also needs the package `pg`. Closing the test app restores
    * the rows and sequences that it found, so add the rows of one test after opening it.
+   *
+   * Rows that you add before `openTestApp` stay, and their default timestamps come from the real clock. Several tests
+   * can share one database, one after another.
    */
   readonly database: PgliteHandle | TestSqliteHandle;
   /**
