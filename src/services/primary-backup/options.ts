@@ -25,7 +25,8 @@ export interface PrimaryBackupOptions extends Omit<LeaderLogOptions, 'checkQuoru
   readonly minInSync?: number;
   /**
    * How long a backup may lag or be silent before it is removed from the in-sync set, in milliseconds. Commands wait
-   * for the backup until then. Must be at least four heartbeat intervals.
+   * for the backup until then. Must be at least four heartbeat intervals. Time during which the primary itself was
+   * paused does not count.
    * @defaultValue `electionTimeoutMs`
    */
   readonly maxLagMs?: number;

@@ -96,6 +96,14 @@ export class EncryptedJournal implements Journal {
    *
    * If the wrapped journal is a file journal, data under any other key is gone from its files, and so from new backups,
    * when this resolves. The same holds for unencrypted data, except for the record files of streams.
+   *
+   * An old key stays in use until each group in the journal has a new checkpoint. To get one sooner:
+   *
+   * - For a log, state or store, restart with `trailingEntries: 0`, make a change, and call `node.snapshot()`. Then
+   *   restore the option.
+   * - For registers, restart with `checkpointEveryBytes: 1`, and make a change. Then restore the option.
+   * - For a group that you no longer run, call `checkpoint` with no chunks and `{ keepFrom: Infinity, carry: [] }`,
+   *   which drops its data.
    */
   async keysInUse(): Promise<string[]> {
     const keyIds = new Set([...this.#writes].map(({ keyId }) => keyId));

@@ -40,6 +40,7 @@ export interface FileJournalStatus {
  *
  * - On Windows, while a backup or another program has a file open, freeing disk space may wait for a later checkpoint.
  *   A replaced file can stay until the journal is next opened, even if `keysInUse()` no longer lists its key.
+ * - On Deno, exceeding `ulimit -f` kills the process, instead of failing the write.
  * - Disk: each record adds 29 bytes plus its group name, and 40 more if encrypted. A segment is 16 MiB.
  * - Memory: up to twice `maxQueuedBytes` (32 MiB) for each group. Records from one `read` may share memory, so copy
  *   records that you retain.

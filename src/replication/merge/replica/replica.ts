@@ -60,7 +60,7 @@ export interface MergeReplicaEvents {
    * With code `clock-offset`: the replica's clock went back to a time before its last write to a
    * register. With code `closed` or `unreachable`: changes may be lost, since they came after the replica or its
    * transport closed, or had reached no other replica by then.
-   * With code `invalid-option`: a running replica is missing in `members`.
+   * With code `invalid-option`: a running replica has been missing in `members` for 45 seconds.
    * With code `replica-outdated`: this replica was listed again too late, so check the values that it wrote.
    * Without a listener, `onError` gets the error.
    */
@@ -204,7 +204,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   /**
    * Resolves once this replica has all values of one running peer. Await it before serving requests.
    * If `members` is a source, it first waits for a list, and up to five seconds for a provisional list to become known.
-   * The peers need not list this replica yet.
+   * The peers need not list this replica yet. A later empty list is ignored, unless it lasts for five seconds and no
+   * listed peer has ever answered.
    *
    * If the whole group is starting, it resolves once it has the values of all peers. If some stay silent for five
    * seconds, its journal's values or those of one starting peer are enough.

@@ -74,6 +74,10 @@ const CLOSE_MS = 3000;
  * - A member that listens only on loopback has no URL in the lists returned by members on other machines.
  * - A member that is down keeps the URL that the answering member last listed for it. If there is none, it gets the
  *   host `ID.invalid`.
+ * - During an election, a call without `hasleader` waits for the new leader. Reads and writes wait for at most the
+ *   member's `callTimeoutMs`.
+ * - When the server stops, streams end with `UNAVAILABLE`, `etcdserver: server stopped`. Other calls get 3 s.
+ * - All watches count as a single watch in the store's metrics.
  * - Order. `created` responses arrive in request order. Each watch gets its events in revision order, with no gaps.
  * - Progress notifications. The response to `progress_request` waits until every watch of the stream has been sent all
  *   its events up to that revision. The revision covers all writes that were acknowledged before the request. An idle
