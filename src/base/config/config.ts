@@ -252,6 +252,9 @@ function checkSource(source: ConfigSource): ConfigSource {
  *   other files and `$$` in any file are unchanged. All of these warn: write `${HOST}`, use single quotes in `.env`, or
  *   pass a password in a variable.
  *
+ * `${A:=x}` equals `${A:-x}`. `${A=x}` and `${A:x}` equal `${A-x}`, which uses `x` only if `A` is not set. A source
+ * that cannot be read is tried again, with a backoff of up to a minute.
+ *
  * @throws ConfigError if the first settings are rejected; InvalidOptionError
  */
 export async function openConfig<Schema extends StandardSchema<unknown, unknown>>(

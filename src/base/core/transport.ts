@@ -53,7 +53,16 @@ export interface ChannelOptions {
   readonly stream?: boolean;
 }
 
-/** A named part of a {@link Transport} that carries the messages of one protocol. */
+/**
+ * A named part of a {@link Transport} that carries the messages of one protocol.
+ *
+ * In a custom implementation, `send` must return `false` when too many messages wait, or the underlying socket or port
+ * queues without a limit. It never calls a listener, and a delivered message's memory is never reused.
+ *
+ * `listen` reports the peers that are already connected, in a later microtask and never within the call. The
+ * transport's `close` tells its own listeners that the peers are gone before it resolves. Nothing is delivered after
+ * that.
+ */
 export interface Channel {
   /** The name that both ends use. */
   readonly name: string;

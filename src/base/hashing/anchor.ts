@@ -37,6 +37,8 @@ export interface AnchorHashOptions {
  * more keys than the average with ten nodes, and 3 % more with a hundred.
  *
  * Do not place replicas with `getN`: one change of nodes can replace several nodes of a key. Use `HashRing` for that.
+ *
+ * A change of nodes takes O(1).
  */
 export class AnchorHash extends BucketHash {
   /** The maximum number of nodes. */

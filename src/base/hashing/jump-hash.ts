@@ -26,6 +26,8 @@ export interface JumpHashOptions {
  *
  * If you already have unpadded shard names, give new shards names that sort last, such as `shard-x0010`.
  *
+ * A change of nodes takes O(nodes log nodes).
+ *
  * @throws InvalidOptionError
  */
 export class JumpHash extends LaidOut {

@@ -34,6 +34,8 @@ const MD5_OF_EMPTY = 'd41d8cd98f00b204e9800998ecf8427e';
  *
  * npm's `hashring` also places some keys differently, at 7, 14 and 28 nodes for example.
  *
+ * A change of nodes takes O(virtual nodes).
+ *
  * @throws InvalidOptionError
  */
 export class KetamaRing extends Ring {

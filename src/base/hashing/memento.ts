@@ -30,6 +30,8 @@ export interface MementoHashOptions {
  * instance. The most loaded node has 1 % more keys than the average with ten nodes, and 3 % more with a hundred.
  *
  * Do not place replicas with `getN`: one change of nodes can replace several nodes of a key. Use `HashRing` for that.
+ *
+ * A change of nodes takes O(1).
  */
 export class MementoHash extends BucketHash {
   /** The number of buckets, including removed ones. */

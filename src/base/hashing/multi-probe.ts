@@ -28,6 +28,8 @@ export interface MultiProbeOptions {
  *
  * A lookup takes O(probes). Uses 10 bytes per node.
  *
+ * A change of nodes takes O(nodes log nodes).
+ *
  * @throws InvalidOptionError
  */
 export class MultiProbe extends LaidOut {

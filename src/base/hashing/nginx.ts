@@ -25,6 +25,8 @@ const MAX_TOTAL_WEIGHT = 104_857;
  *
  * The weights may total at most 104,857. If yours are larger, divide them all by the same number, in nginx too.
  *
+ * A change of nodes takes O(virtual nodes).
+ *
  * @throws InvalidOptionError for an invalid argument, including a weight that is not a whole number
  */
 export class NginxRing extends Ring {

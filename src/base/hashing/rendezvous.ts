@@ -21,6 +21,8 @@ export interface RendezvousHashOptions {
  *
  * A lookup takes O(nodes), about 3 ns per node. Uses 16 bytes per node.
  *
+ * A change of nodes takes O(nodes log nodes).
+ *
  * @throws InvalidOptionError
  */
 export class RendezvousHash extends LaidOut {

@@ -212,6 +212,13 @@ export class RpcClient implements AsyncDisposable {
  * With `listen: null`, a transport's `id` is random by default. If two clients use the same id, the server's transport
  * reports `same-id`.
  *
+ * One `RpcServer` and any number of `RpcClient`s can share a transport. A stream's sender pauses while 768 KiB are in
+ * flight.
+ *
+ * JSON leaves out methods and calls `toJSON`, so a `Date` arrives as a string, with a warning if it is in a
+ * `type<T>()`. An input that would not fit into the server's free heap fails with `too-large`, or `overloaded` if the
+ * heap is only busy. For MessagePack, the code is `malformed`.
+ *
  * @throws InvalidOptionError
  */
 export function rpcClient(options: RpcClientOptions): RpcClient {

@@ -137,8 +137,8 @@ export interface HeartbeatsStatus extends HeartbeatCounters {
  * a run whose start time is one microsecond later. In a worker thread, a run starts when its instance is created.
  *
  * - While heartbeats wait behind other messages, those messages count as signs of life.
- * - If a transport ends a connection on its own timeout (`silenceTimeoutMs`), the peer may only be busy, so the
- *   detector decides.
+ * - If a transport ends a connection on its own timeout (`silenceTimeoutMs`), the peer is suspected. With
+ *   `suspectOnTransportTimeout: false`, the detector decides.
  * - Call `report` before `beatTo` if the first heartbeat must carry it. Metadata is limited to 32 entries and 512
  *   characters (`MAX_METADATA_ENTRIES`, `MAX_METADATA_CHARACTERS`).
  * - `watchAll` forgets a dead process after a day, or sooner at `maxPeers`.

@@ -19,6 +19,10 @@ export interface RateLimitResult extends RateLimitState {
    * The headers for the HTTP response: `RateLimit` and `RateLimit-Policy` of the IETF draft, the older
    * `RateLimit-Limit`, `RateLimit-Remaining` and `RateLimit-Reset`, and after a refusal `Retry-After`. Times are whole
    * seconds, rounded up.
+   *
+   * `RateLimit-Policy: "default";q=100;w=60` means 100 calls in 60 s; with `burst: 20` it is `q=20;w=12`.
+   * `RateLimit: "default";r=50;t=30` means that 50 calls remain, and the bucket is full again in 30 s. After a refusal,
+   * `t` and `RateLimit-Reset` equal `Retry-After`.
    */
   readonly headers: Record<string, string>;
 }

@@ -234,6 +234,13 @@ function notGrpc(): Response {
  * Over TCP, a response waits as a MessagePack copy. One that only a custom transport codec can encode fails with
  * `reply-dropped` instead.
  *
+ * Reflection describes methods with a `.proto` file, `ErrorInfo`, `RetryInfo`, health and itself. With `compression`,
+ * servers and clients compress messages of 256 bytes or more. Clients may ping at any rate. A bidirectional stream also
+ * sends its headers when its handler begins to read, if any are set.
+ *
+ * The message of a status is cut at 1,500 bytes, or less beside large details. Details above 2 KiB are left out, and
+ * the message says so.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `address-in-use` if another process listens on the address, or `address-unavailable`
  * if this process cannot listen on it

@@ -41,6 +41,10 @@ export interface TracingOptions {
 /**
  * Middleware that traces calls with the metadata `traceparent` (W3C Trace Context), on servers and clients. A call that
  * passes a handler's context as the option `within` continues that context's trace.
+ *
+ * It follows level 2 of the standard, and truncates a `tracestate` to 4,096 characters. On a server, `tracing`,
+ * `logging`, `callMetrics` and `callSpans` record the `code` that the caller got. Unlike your own middleware, they also
+ * see calls that were refused before the middleware.
  */
 export function tracing(options: TracingOptions = {}): CommonMiddleware {
   const { onSpan, isSampled = () => true, random = systemRandom } = checkOptions('options', options);

@@ -74,6 +74,18 @@ export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptio
  * The schemas of a `protobufService` follow Standard JSON Schema (`draft-2020-12` and `draft-07`), and describe the
  * JSON that quorate writes. The OpenAPI document is generated from them.
  *
+ * You can also send a `Long` or a string for a 64-bit integer, base64 for `bytes`, an enum's number, a class instance
+ * for a message, and `{ '@type': url, ...fields }` for an `Any`. Well-known types accept plain values: a `Date` or
+ * `'2030-01-31T12:00:00Z'` for a `Timestamp`, `'1.5s'` for a `Duration`, `['user_id', 'name']` or `'userId,name'` for a
+ * `FieldMask`, the bare value for a wrapper, and JSON values for `Struct`, `ListValue` and `Value`.
+ *
+ * ProtoJSON writes names in camel case or as their `json_name`, 64-bit integers as strings, `bytes` as base64, and
+ * enums by name. `NaN`, `Infinity` and `-0` are strings, and a default without presence is omitted. Well-known types
+ * are plain values, and an `Any` has its fields with `@type`, which must name a loaded type.
+ *
+ * ProtoJSON also accepts the names in the file, a number up to 2⁵³ − 1 for a 64-bit integer, a string for any number,
+ * URL-safe or unpadded base64, an enum's number, `null` for a default, and other time zones.
+ *
  * @param name - the service's name with its package, such as `shop.Stock`
  * @throws InvalidOptionError
  */

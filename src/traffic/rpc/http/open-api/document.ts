@@ -52,6 +52,10 @@ export interface OpenApiDocument {
  * Schemas and their `$defs` become components, such as `math.sum.input`, and may be recursive. Outputs are described as
  * handlers return them. Add `security` and your own error codes to the document yourself.
  *
+ * A method from `defineService` has POST and PUT at `/service/method`, in JSON and MessagePack, with the header
+ * `timeout-ms`. A stream is `application/x-ndjson`, with the schema of one line. Errors are the response `default`, and
+ * `x-idempotent` says whether a method may be retried.
+ *
  * @param services - results of `defineService`, `protobufService` or `implement`
  * @throws InvalidOptionError if an option is invalid, or if schemas cannot be converted to JSON Schema. The message
  * lists those schemas
