@@ -9,7 +9,12 @@ import { checkFunction } from '../../base/core/options.js';
 import { resolveOnError, reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
 import type { CoordinationStore } from './store.js';
 
-/** Options of {@link createStore}, shared by all stores. They set where background failures are reported. */
+/**
+ * Options of {@link createStore}, shared by all stores. They set where background failures are reported.
+ *
+ * - A lost session, lock, leadership, number or registration is reported at once, as `session-lost`.
+ * - A failure of a driver's connection between calls is reported at once, and at most once a minute.
+ */
 export interface StoreOptions extends ReportOptions {
   /** Returns a uniform random number in [0, 1), for backoff jitter. @defaultValue `Math.random` */
   readonly random?: (() => number) | undefined;

@@ -175,7 +175,8 @@ export interface CoordinationStore extends AsyncDisposable {
   /**
    * Drains running work, as an app does: tasks, schedules and shards stop, and functions in `run` of a lock or an
    * election get their signal and up to 9 s. The watches that they have open at that time end 750 ms later. Then ends
-   * the sessions that were opened through this object, and all its pending calls. Closing twice is harmless.
+   * the sessions that were opened through this object, and all its pending calls, which reject with `closed`. A
+   * function that is still running after the 9 s is reported. Closing twice is harmless.
    *
    * The store also waits for a task or a schedule that calls `close`. If that handler still runs after 750 ms, its own
    * call resolves early, so that it can return.

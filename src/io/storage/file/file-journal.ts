@@ -47,6 +47,7 @@ export interface FileJournalStatus {
  * - In the directory, `journal.json` has the cluster, the node, the format version, the checksum salt and the length at
  *   the last clean close. The name of a segment gives its first record's position, and a 28-byte segment is a
  *   placeholder for freed ones. A `….temporary` file is unfinished, and removed at the next open. `lock-…` is the lock.
+ * - If two processes open the directory at the same time, both may fail with `journal-locked`.
  * - If you append records yourself, check `journal.wantedCheckpoint(group)` after each append.
  * - The directory lock needs a file system that supports sockets. Some shared folders in virtual machines do not
  *   (`journal-directory`).

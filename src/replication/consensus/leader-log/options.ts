@@ -48,7 +48,8 @@ export interface LeaderLogOptions extends LogMachineOptions {
    */
   readonly maxUncommittedBytes?: number;
   /**
-   * The size of the chunks in which a snapshot is sent.
+   * The size of the chunks in which a snapshot is sent. A transfer that keeps failing backs off for up to 30 election
+   * timeouts, and shows in the leader's `problems`. The member reports the cause, such as a full disk, to `onError`.
    * @defaultValue 256 KiB. A node lowers it to what fits into a message of its transport
    */
   readonly snapshotChunkBytes?: number;

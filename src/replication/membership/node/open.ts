@@ -22,6 +22,7 @@ export interface OpenMembershipOptions
   /**
    * The addresses of some members, as `host:port`. Give all members the same list. Names are not needed, and those in a
    * record are ignored. One seed that answers is enough. Seeds are retried for as long as this member runs.
+   * The group tries a missing seed about every 10 seconds, and a member that is alone does so within 3 seconds.
    *
    * A DNS name stands for all its addresses. It is looked up again regularly, and unknown members there are joined.
    *

@@ -103,6 +103,8 @@ const CHECKPOINT_CHUNK_BYTES = 64 * 1024;
 /**
  * A `MergeState` that synchronizes itself with other processes. Changes to `data` apply locally at once. Other replicas
  * get them a moment later, or when they are reachable again. Made by {@link openMergeReplica}.
+ * Merge time depends only on the delta's size, and catch-up time on how much was lost. The sender scans all values only
+ * after a restart, or after 10,000 removals and replacements.
  */
 export class MergeReplica<Shape extends MergeShape = MergeShape>
   extends Emitter<MergeReplicaEvents>

@@ -32,6 +32,7 @@ export interface MapReader<K extends StateKey = Key, V = unknown> extends Iterab
 
 /**
  * A map as a command sees it: like a `Map`, with plain data as values. You may change the map while iterating over it.
+ * The loop visits the entries that were present when it started.
  *
  * @typeParam Input - the type of the values that `set` accepts; use the default
  */

@@ -19,6 +19,8 @@ import { addressOf, firstPods, MAX_DOMAIN_LENGTH, ordinalOf, type PodSet } from 
  * - An existing cluster can adopt the option in a rolling restart, if its ids and addresses match those of the pods. To
  *   remove the option from a cluster that was bootstrapped with it, restart all pods at once.
  * - In an IPv6-only cluster, the probes must listen on `::` instead of `0.0.0.0`.
+ * - While a pod's name is missing from DNS, existing connections stay open, and the others are retried. A pod that was
+ *   removed meanwhile is added again.
  * - Members that are not pods are not contacted after a move, since they may belong to the original. Remove them, and
  *   add them again once `quorate cluster status` shows the new addresses.
  */

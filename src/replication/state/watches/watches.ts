@@ -54,7 +54,7 @@ export interface QueryWatch<Answer> extends AsyncIterableIterator<Answer, undefi
  *
  * The loop throws any error of the query, `timeout` when there is no first answer within `callTimeoutMs`, and
  * `too-many-watches` when `maxWatches` is reached. After the first answer the watch survives any outage, and reports
- * outages to `onError`.
+ * outages to `onError`. On a slow link, an answer that arrives after the watch has failed over still counts.
  *
  * @throws InvalidOptionError; QuorateError with code `too-many-watches`, `too-large`, `not-encodable` or `closed`
  */

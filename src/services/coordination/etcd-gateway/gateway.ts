@@ -40,6 +40,7 @@ const MAX_WATCH_REQUESTS = 1000;
  *
  * In JSON only:
  *
+ * - Unknown paths return 404.
  * - Except in status and member list responses, headers have no `cluster_id`, `member_id` or `raft_term`.
  * - `/v3/watch` and `/v3/lease/keepalive` read their whole body first. A body may contain at most 1,000 watch requests,
  *   and all of them, including `progress_request`, are answered before the first event. `progress_notify` comes every

@@ -81,7 +81,7 @@ export class QueueLock {
   /**
    * Waits for the lock, even through outages of the store.
    *
-   * @throws TimeoutError with outcome `failed` after `timeoutMs`
+   * @throws TimeoutError with outcome `failed` after `timeoutMs`; if the store was down, `cause` is its last error
    * @throws QuorateError for a failure that waiting cannot fix: the password is wrong, the store is full, or the store
    * has never answered
    */

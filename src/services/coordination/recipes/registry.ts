@@ -66,6 +66,8 @@ export class Registry implements ServiceRegistry {
 
   /**
    * Registers an instance of a service, and resolves once others can find it. Waits through outages of the store.
+   * If the instance's key is deleted later, `onError` gets `not-found`, and the instance is registered again.
+   * Each failed attempt to register it again is reported too.
    *
    * @param options - `signal` cancels only the attempt to register, and has no effect afterwards
    * @throws InvalidOptionError

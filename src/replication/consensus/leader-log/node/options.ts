@@ -35,7 +35,8 @@ export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<R
   readonly forwardProposals?: boolean;
   /**
    * Names a preferred leader. Any other leader transfers leadership to it, once it has caught up and stayed healthy
-   * for `afterMs`. Must be the same on all members.
+   * for `afterMs`. Must be the same on all members. A failed transfer is reported, and tried again after at least 30
+   * election timeouts.
    * @defaultValue none: a leader stays until it fails or stops
    */
   readonly failback?: FailbackOptions;
