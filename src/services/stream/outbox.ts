@@ -8,6 +8,8 @@ import type { Stream } from './stream.js';
  * its body as data, and its trace. The stream drops a resent message if its engine still remembers the id. Close the
  * relay before the stream.
  *
+ * Different keys share requests, and each key sends one message per round trip, in order.
+ *
  * @throws InvalidOptionError
  */
 export function toStream<Body>(stream: Stream<Body, unknown>): SendMessage<Body> {

@@ -43,6 +43,8 @@ export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsO
  * A job whose lease expired while there was no majority stays with its worker for another 2.5 s, so that a pending
  * result is still accepted.
  *
+ * The cost of a claim does not grow with the number of waiting jobs, even if they share a key or fall due together.
+ *
  * @throws whatever `openMember` from `quorate/state/node` throws
  */
 export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobsOptions>): Promise<MemberJobs> {

@@ -59,7 +59,8 @@ export type ScheduleDefinition<Input = unknown> = ScheduleRules<Input> &
          */
         readonly cron: string;
         /**
-         * A full name such as `Europe/Berlin`. Abbreviations are ambiguous, and `Etc/GMT+2` is two hours behind UTC.
+         * A full name such as `Europe/Berlin`. Abbreviations are ambiguous: `EST` has no daylight saving time, and
+         * `BST` is refused. `Etc/GMT+2` is two hours behind UTC.
          *
          * @defaultValue `'UTC'`, not the zone of the machine
          */

@@ -32,6 +32,8 @@ export interface MemoryProjectionOptions<State, Event> extends CallOptions, Repo
  * Computes a state in this process from all records of a stream, and follows the stream, even through outages. Resolves
  * once the state includes all records that existed when the call began. Keeps the process alive until it is closed.
  *
+ * If the stream is deleted later, the projection reports the error and stops, and `state` throws that error.
+ *
  * @throws InvalidOptionError; what `evolve` or the schema throws
  */
 export async function openMemoryProjection<State, Written, Event>(

@@ -60,6 +60,9 @@ export interface ConsumeOptions extends LogOptions {
    * How many keys this process handles at once. Keys take turns; with 1, records run in the order of their offsets,
    * except that other keys overtake a record that has failed. Records without a key count as one key in each partition.
    *
+   * In a projection with `concurrency: 1`, other keys wait for the first three retries. With `database`, no record
+   * overtakes another of its partition.
+   *
    * @defaultValue 16
    */
   readonly concurrency?: number;

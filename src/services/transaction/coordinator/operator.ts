@@ -132,7 +132,7 @@ export class TransactionOperator {
   /**
    * Aborts a transaction: no further step begins, running steps get their signal, and then all steps are compensated. A
    * step counts as begun once the store has recorded that, so a coordinator in another process may still be about to
-   * call it.
+   * call it. A step that ignores its signal, and succeeds after the abort, is compensated again.
    *
    * @param reason - reported to callers that wait for the transaction
    * @param options - with `orNextRun`, a saga that is past its pivot is not refused: it finishes this run, and aborts if it

@@ -131,7 +131,7 @@ interface ConsumerActivity {
 export interface RabbitMqConsumer extends AsyncDisposable {
   /**
    * Stops handling new messages, waits up to `drainMs` for handlers, and disconnects. Unfinished messages return to the
-   * queue. Closing twice is harmless.
+   * queue. A standby consumer then continues in order. Closing twice is harmless.
    */
   close(): Promise<void>;
 }

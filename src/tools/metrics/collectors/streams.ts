@@ -83,6 +83,8 @@ const OUTCOMES = ['handled', 'retried', 'dead'] as const;
 /**
  * Collects metrics of a consumer from `quorate/stream`. Add the names of its stream and group as labels:
  * `metrics.add(consumerMetrics(consumer), { stream: 'orders', group: 'mail' })`.
+ *
+ * `quorate_consumer_stalled_seconds` reveals a stuck partition, even in a group whose other partitions move.
  */
 export function consumerMetrics(consumer: Pick<Consumer, 'status'>): Collector<ConsumerStatus> {
   return collector(

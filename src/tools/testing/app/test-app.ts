@@ -102,7 +102,7 @@ export interface TestApp<State extends AnyState = AnyState, Result = unknown>
    *
    * The app is idle when nothing has run for 10 s, and no job or saga is due within a minute.
    *
-   * @throws the first failure of the workload or of a process, with the seed and the last events in its message
+   * @throws the first failure of the workload or of a process, with the seed and the last 30 events in its message
    */
   withFaults<Value>(workload: () => Value | PromiseLike<Value>, options?: AppFaultOptions): Promise<Value>;
   /**
