@@ -194,7 +194,11 @@ export interface ChannelSupport {
 export interface TransportStatus {
   /** The address that others can dial; `null` when this transport does not listen. */
   readonly address: string | null;
-  /** The peers that are known, by id. */
+  /**
+   * The peers that are known, by id.
+   *
+   * If an unreachable peer is not listed, the transport has no address for it.
+   */
   readonly peers: readonly PeerStatus[];
   /** How many incoming connections or messages were refused, by reason. */
   readonly refused: Readonly<Record<string, number>>;

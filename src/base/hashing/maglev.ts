@@ -56,6 +56,8 @@ export interface MaglevOptions {
  *
  * Do not place replicas with `getN`: one change of nodes can replace several nodes of a key. Use `HashRing` for that.
  *
+ * A change of nodes takes O(slots log slots).
+ *
  * @throws InvalidOptionError
  */
 export class Maglev extends LaidOut {

@@ -32,6 +32,8 @@ export interface MementoHashOptions {
  * Do not place replicas with `getN`: one change of nodes can replace several nodes of a key. Use `HashRing` for that.
  *
  * A change of nodes takes O(1).
+ *
+ * Besides the names, it stores only a record of each removed node.
  */
 export class MementoHash extends BucketHash {
   /** The number of buckets, including removed ones. */

@@ -29,7 +29,11 @@ export class RequestError extends QuorateError {
 
   /** Plain data that the peer attached, such as a hint where the leader is. It is untrusted: validate it. */
   readonly details: unknown;
-  /** How long to wait before a retry may succeed, in milliseconds, if the peer knows. */
+  /**
+   * How long to wait before a retry may succeed, in milliseconds, if the peer knows.
+   *
+   * Limits and breakers set it. An RPC handler that fails because of a nested call passes it on.
+   */
   readonly retryAfterMs?: number | undefined;
 
   constructor(

@@ -4,7 +4,11 @@
  */
 import type { NodeId } from '../../base/core/node-id.js';
 
-/** The fields that the contexts of all tracing channels of this library share. */
+/**
+ * The fields that the contexts of all tracing channels of this library share.
+ *
+ * A channel without subscribers costs nothing.
+ */
 export interface TracedWork {
   /**
    * Wraps the work, for example to make a span active. A subscriber of `start` may set it. It must call `run` once

@@ -8,6 +8,8 @@ import { CustomNode, type CustomTransport } from './custom/transport.js';
  * Packets are neither encrypted nor signed, and the sender's id and address in them are not verified. Let only members
  * reach `receive`.
  *
+ * Dropped packets of another cluster show in a log's `status().problems` only while it has no leader.
+ *
  * @throws InvalidOptionError
  */
 export function createTransport(options: CustomTransportOptions): CustomTransport {

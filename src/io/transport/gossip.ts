@@ -17,6 +17,8 @@ const MAX_PORT_ATTEMPTS = 20;
  *
  * Like UDP, it does not report peers connecting or disconnecting: use `quorate/membership` for that.
  *
+ * The limits of `openUdpTransport` apply to datagrams, but their queue always holds 1 MiB.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `address-in-use` when another program listens on the address, `address-unavailable`
  * when this machine cannot listen there

@@ -29,11 +29,12 @@ export interface TcpTransport extends SecureTransport {
  *   attempt. WebSocket transports do the same.
  * - Up to 65,536 channels can listen.
  *
- * A peer is dialed with one patient attempt, which continues as long as it makes progress. A web page that had a fast
- * link starts with five quick attempts. A peer that has not connected after 12 s causes one warning with the reason,
- * and so does reaching `maxConnections`.
+ * A peer is dialed with one patient attempt, which continues as long as it makes progress. While it is stalled, quick
+ * attempts run beside it, in case it was lost in an outage. A web page that had a fast link starts with five quick
+ * attempts. A peer that has not connected after 12 s causes one warning with the reason, and so does reaching
+ * `maxConnections`.
  *
- * TLS adds CPU time to every message, and a secret adds two round trips to a connection.
+ * TLS and WebSocket add CPU time to every message, and a secret adds two round trips to a connection.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `address-in-use` when another program listens on the address, `address-unavailable`

@@ -12,7 +12,13 @@ const MAX_OFF_SCHEDULE = 20;
 
 /** Options shared by the detectors that predict each heartbeat's arrival. */
 export interface ExpectedArrivalOptions {
-  /** The heartbeat interval in milliseconds. It must be exact, or the predictions drift. @defaultValue 1000 */
+  /**
+   * The heartbeat interval in milliseconds. It must be exact, or the predictions drift.
+   *
+   * The detector warns if 20 heartbeats in a row miss this schedule.
+   *
+   * @defaultValue 1000
+   */
   readonly intervalMs?: number;
 }
 

@@ -208,6 +208,9 @@ export class KubernetesEndpoints implements EndpointSource {
  * - Set `family` for a dual-stack Service. Otherwise the list can briefly contain IPv6 addresses whenever the IPv4
  *   slices are empty.
  *
+ * An IPv6 server is named like `[fd00::7]:80`. The port is that of the pod. You can grant a missing permission while
+ * the program runs.
+ *
  * @throws InvalidOptionError
  */
 export function kubernetesEndpoints(

@@ -51,6 +51,8 @@ export interface AdaptiveThrottleStatus {
  * returns within a few round trips of the first success.
  *
  * O(1), without timers.
+ *
+ * For a server with a fixed quota, a rate limiter wastes fewer calls.
  */
 export class AdaptiveThrottle implements Policy {
   readonly kind = 'throttle';

@@ -398,6 +398,8 @@ export class RpcServer implements AsyncDisposable {
    * Shuts down gracefully: tells all clients to use other servers, and waits for running calls, including those whose
    * responses wait for a transport's send queue. After `timeoutMs` it aborts the signals of the remaining calls. Close
    * the transports afterwards. Safe to call twice.
+   *
+   * Clients switch servers without failing a call, unless they connect just as the transport closes.
    */
   close(options: CloseOptions = {}): Promise<void> {
     checkOptionKeys('close', options, 'timeoutMs', this.warnOnce);

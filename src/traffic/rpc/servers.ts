@@ -21,6 +21,8 @@ import type { ClientSettings } from './service-client.js';
  * The servers of a client: a list of node ids, a record of addresses by id, or a source of changing lists, such as
  * `registry.endpoints('stock')`. An entry of a source is the id of a server, and also its address unless the transport
  * has another.
+ *
+ * If a source fails, the client keeps the last good list.
  */
 export type RpcServers =
   | Iterable<NodeId>

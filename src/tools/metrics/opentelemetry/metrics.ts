@@ -29,6 +29,8 @@ interface Meter {
  * With more than 133 RPC methods, the buckets of `exportMetrics` exceed the OpenTelemetry SDK's default of 2,000 series
  * per instrument. Raise its `aggregationCardinalityLimit`.
  *
+ * Some exporters add `_total` to the counters of a histogram.
+ *
  * @throws InvalidOptionError
  */
 export function exportMetrics(metrics: Metrics, api: OpenTelemetryApi, options?: OpenTelemetryOptions): void {

@@ -35,6 +35,8 @@ export interface ProgramOptions {
    * When the program counts as ready. `'started'`: as soon as it has started. `'message'`: when it says so (see
    * `notifySupervisor`). An HTTP URL: as long as that URL answers with a status from 200 to 299.
    *
+   * Redirects are not followed.
+   *
    * @defaultValue `'started'`
    */
   readonly ready?: string;
@@ -70,13 +72,22 @@ export interface ProgramOptions {
  * - When it stops a program, the agent also stops processes that left its process group, recognising them by an
  *   environment variable.
  * - A program that exits while no agent is running counts as failed, because its exit code is unknown.
+ *
+ * Without `onError` and `log`, problems go to the listeners of `agent.events`, or become warnings if there are none.
+ * The configuration file of `quorate supervise` may be UTF-8 or UTF-16, and may have comments.
  */
 export interface AgentOptions extends ReportOptions {
   /** Where the agent keeps its state and the output of programs. One agent at a time can use it. */
   readonly directory: string;
   /** The programs, by name. @defaultValue the programs that a fleet last assigned to this agent */
   readonly programs?: Readonly<Record<string, ProgramOptions>>;
-  /** Which other programs restart when a program exits. @defaultValue `'one'`: no other program restarts */
+  /**
+   * Which other programs restart when a program exits.
+   *
+   * With `'one'`, all programs start and stop at the same time.
+   *
+   * @defaultValue `'one'`: no other program restarts
+   */
   readonly strategy?: RestartStrategy;
   /** The backoff between restarts. */
   readonly waits?: GrowingWaitsOptions;
@@ -108,6 +119,8 @@ export interface AgentOptions extends ReportOptions {
   readonly gateMs?: number;
   /**
    * The size in bytes at which the output file of a run is rotated. Up to twice this much is kept.
+   *
+   * Rotation copies the file to `output.old`. Programs write directly to the file, so a dead agent cannot block them.
    *
    * @defaultValue 10,000,000
    */

@@ -24,6 +24,8 @@ export interface PreferLocalOptions<Context = void> extends GroupedOptions<Conte
    * The fraction of all clients that is in this zone, from 0 to 1. Set it when zones have unequal numbers of clients,
    * so that none is overloaded.
    *
+   * A zone with a quarter of the servers and half of the clients keeps half of its requests.
+   *
    * @defaultValue none: each zone is assumed to have enough capacity for its own clients
    */
   readonly localShareOfClients?: number;

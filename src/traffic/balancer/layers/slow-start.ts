@@ -63,6 +63,8 @@ const unsupportedReasons = () => ({
  * Put it inside health layers, and around a strategy that accepts fractional weights. O(1) per request; weights are
  * updated a hundred times per window. There is no timer.
  *
+ * Weights are relative, so it also has little effect if all servers warm up together.
+ *
  * @typeParam Context - the context of the inner balancer
  */
 export class SlowStart<Context = void> extends Layer<Context> {

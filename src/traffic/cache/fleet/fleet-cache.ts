@@ -69,6 +69,8 @@ export interface FleetCacheOptions<Value>
    * How long to wait for the owner of a key before this member loads the value by itself, in milliseconds. If the owner
    * takes longer to load a value, both members load it.
    *
+   * A value that you set limits the whole wait, even if the owner answers pings.
+   *
    * @defaultValue 2000 since the owner's last sign of life, so that members share a slow load up to `loadTimeoutMs`
    */
   readonly ownerTimeoutMs?: number;
@@ -107,6 +109,8 @@ const PING = { type: 'forget', keys: [] };
  *   seconds for confirmations.
  * - Members keep the owner's answer for a second, and up to two more while they ask again, but never for longer than
  *   `ttlMs`. If `ttlMs` is a function, copies expire with the owner's value.
+ *
+ * Several members hold copies of a value, so there is no `onEvict`, `has` or `keys`.
  */
 export class FleetCache<Value> implements AsyncDisposable {
   readonly #id: NodeId;

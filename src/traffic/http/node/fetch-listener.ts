@@ -44,6 +44,9 @@ export type FetchHandler = (request: Request) => Response | Promise<Response>;
  * whitespace and any digits beyond double precision. A number above 2^53 causes a warning. Reading any other kind of
  * body fails, and the error is reported.
  *
+ * If a response body fails midway, the connection is destroyed; over HTTP/2, only its stream. The request's signal also
+ * aborts when a middleware responds first.
+ *
  * @throws InvalidOptionError
  */
 export function fetchListener(

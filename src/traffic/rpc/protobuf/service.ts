@@ -29,8 +29,8 @@ import { writeMessage } from './write.js';
 /** Options of {@link protobufService}. */
 export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptions {
   /**
-   * The methods that you use, with their types, schemas and timeouts, as for `defineService`. `stream` must match the
-   * `.proto` file.
+   * The methods that you use, with their types, schemas and timeouts, as for `defineService`. Each name and `stream`
+   * must match the `.proto` file.
    *
    * @defaultValue all methods, with values of the type `any`
    */

@@ -49,6 +49,8 @@ export interface TcpProxy extends AsyncDisposable {
  * A standby takes over at the first refused connection. HAProxy instead retries the primary until checks mark it down,
  * which hides a short restart but fails clients in a real outage.
  *
+ * Bytes are copied unchanged in both directions, with backpressure.
+ *
  * @throws InvalidOptionError
  */
 export function tcpProxy(options: TcpProxyOptions): TcpProxy {

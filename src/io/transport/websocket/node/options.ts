@@ -56,6 +56,8 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
    * throws, or takes 90 % of `handshakeTimeoutMs`, the connection is refused too, and the failure goes to `onError`.
    * With this option, `handshakeTimeoutMs` applies to each step of an incoming handshake.
    *
+   * A refused peer never disturbs the open connection of the id that it claims.
+   *
    * @defaultValue none: a peer that passes the other checks is admitted
    */
   readonly admit?: (request: IncomingMessage, id: NodeId) => boolean | Promise<boolean>;

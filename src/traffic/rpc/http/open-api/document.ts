@@ -56,6 +56,9 @@ export interface OpenApiDocument {
  * `timeout-ms`. A stream is `application/x-ndjson`, with the schema of one line. Errors are the response `default`, and
  * `x-idempotent` says whether a method may be retried.
  *
+ * A method without input has no request body. A Connect method has ProtoJSON schemas, and also GET where that is
+ * allowed.
+ *
  * @param services - results of `defineService`, `protobufService` or `implement`
  * @throws InvalidOptionError if an option is invalid, or if schemas cannot be converted to JSON Schema. The message
  * lists those schemas
