@@ -193,7 +193,7 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
     this.#taken = undefined;
     this.disk
       .save(async () => snapshot, keepFrom, carry)
-      .then(() => this.command({ type: 'compacted', index: header.index, firstIndex }), this.options.onError);
+      .then(() => this.command({ type: 'compacted', index: header.index, firstIndex }), this.#report);
   }
 
   /** Once another server's snapshot is stored, restores the application from it, and answers the machine. */
@@ -204,11 +204,16 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
         this.#enqueue(() => this.#restore(snapshot).then(() => this.command(installed(snapshot.header))));
       },
       (error: unknown) => {
-        if (this.#driver.over === null) this.options.onError(error);
+        this.#report(error);
         this.command(failed);
       },
     );
   }
+
+  /** Closing the journal interrupts a snapshot, which is no failure. */
+  readonly #report = (error: unknown): void => {
+    if (this.#driver.over === null) this.options.onError(error);
+  };
 
   /** Runs the calls of the application one at a time. A failure stops the server, whose state is then unknown. */
   #enqueue(task: () => Promise<void>): void {
