@@ -464,4 +464,27 @@ export const ACCEPTED: readonly Accepted[] = [
       },
     ],
   },
+  {
+    reason: 'internal or wording',
+    change: "The release's generated page of errors lacks the codes and wording that were added since.",
+    tests: [
+      {
+        file: 'base/core/errors-page.system.test.ts',
+        name: 'the errors page of the guide is up to date and lists every code',
+        failsWith: 'run npm run docs:errors',
+      },
+    ],
+  },
+  {
+    reason: 'internal or wording',
+    change:
+      "The site's playground meets its size limit only with today's build script. It is not a part of the package.",
+    tests: [
+      {
+        file: 'e2e/playground/size.system.test.ts',
+        name: 'the playground is smaller than 170 kB when gzipped',
+        failsWith: 'to be less than 170000',
+      },
+    ],
+  },
 ];
