@@ -11,6 +11,12 @@ export interface MergeChange {
   readonly keys: readonly (readonly Key[])[];
 }
 
+/** The events of a `MergeReplica` besides those of `MergeReplicaEvents`. */
+export interface MergeChangeEvents {
+  /** Follows each `change`, and names the values. */
+  changedKeys: [change: MergeChange];
+}
+
 /** Describes the entries that a merge has added or removed. The keys are computed when they are first read. */
 export function changeOf(shape: MergeShape, entries: readonly Entry[]): MergeChange {
   let keys: MergeChange['keys'] | undefined;

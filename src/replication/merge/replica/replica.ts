@@ -21,7 +21,7 @@ import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
 import type { MergeStore } from '../store.js';
 import { ChangeListeners } from './change-listeners.js';
-import { changeOf, type MergeChange } from './changed-keys.js';
+import { changeOf, type MergeChangeEvents } from './changed-keys.js';
 import { CounterTombstones } from './counter-marks.js';
 import { CounterTakeover } from './counter-takeover.js';
 import { ForgottenRuns } from './forgotten-runs.js';
@@ -52,8 +52,6 @@ import { isFreshRecord, encodeRecords, replayInto } from './records.js';
 export interface MergeReplicaEvents {
   /** Another replica changed values. */
   change: [];
-  /** Follows each `change`, and names the values. */
-  changedKeys: [change: MergeChange];
   /**
    * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without the values in
    * that transfer; or a change is too large for the transport.
@@ -107,7 +105,7 @@ const CHECKPOINT_CHUNK_BYTES = 64 * 1024;
  * after a restart, or after 10,000 removals and replacements.
  */
 export class MergeReplica<Shape extends MergeShape = MergeShape>
-  extends Emitter<MergeReplicaEvents>
+  extends Emitter<MergeReplicaEvents & MergeChangeEvents>
   implements AsyncDisposable
 {
   /** The values, to read and to change. */
