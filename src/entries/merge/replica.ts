@@ -6,4 +6,4 @@
 export { MergeReplica, openMergeReplica } from '../../replication/merge/replica/replica.js';
 export type { MergeReplicaEvents, MergeReplicaStatus } from '../../replication/merge/replica/replica.js';
 export type { MergePeers, MergeReplicaOptions } from '../../replication/merge/replica/options.js';
-export type { MergeChange, MergeChangeEvents } from '../../replication/merge/replica/changed-keys.js';
+export type { MergeChange } from '../../replication/merge/replica/changed-keys.js';

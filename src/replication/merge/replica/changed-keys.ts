@@ -2,19 +2,13 @@ import type { Key } from '../../../base/core/key.js';
 import type { MergeShape } from '../state.js';
 import { pathOf, type Entry } from '../store.js';
 
-/** The argument of a replica's `changedKeys` event. */
+/** The argument of a replica's `change` event. */
 export interface MergeChange {
   /**
    * The values that were written or deleted, each once. A value is named by its name in the shape, followed by its keys
    * in maps and its element in a set: `['prices', 'apple']`. A listed value may be the same as before.
    */
   readonly keys: readonly (readonly Key[])[];
-}
-
-/** The events of a `MergeReplica` besides those of `MergeReplicaEvents`. */
-export interface MergeChangeEvents {
-  /** Follows each `change`, and names the values. */
-  changedKeys: [change: MergeChange];
 }
 
 /** Describes the entries that a merge has added or removed. The keys are computed when they are first read. */

@@ -21,7 +21,7 @@ import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
 import type { MergeStore } from '../store.js';
 import { ChangeListeners } from './change-listeners.js';
-import { changeOf, type MergeChangeEvents } from './changed-keys.js';
+import { changeOf, type MergeChange } from './changed-keys.js';
 import { CounterTombstones } from './counter-marks.js';
 import { CounterTakeover } from './counter-takeover.js';
 import { ForgottenRuns } from './forgotten-runs.js';
@@ -50,8 +50,9 @@ import { isFreshRecord, encodeRecords, replayInto } from './records.js';
 
 /** The events of a {@link MergeReplica}, with the arguments of their listeners. */
 export interface MergeReplicaEvents {
-  /** Another replica changed values. */
-  change: [];
+  /** Another replica changed values. The argument names them. */
+  // Compatibility: `& void` keeps the `resolve` of a `Promise<void>` a valid listener.
+  change: [change: MergeChange & void];
   /**
    * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without the values in
    * that transfer; or a change is too large for the transport.
@@ -105,7 +106,7 @@ const CHECKPOINT_CHUNK_BYTES = 64 * 1024;
  * after a restart, or after 10,000 removals and replacements.
  */
 export class MergeReplica<Shape extends MergeShape = MergeShape>
-  extends Emitter<MergeReplicaEvents & MergeChangeEvents>
+  extends Emitter<MergeReplicaEvents>
   implements AsyncDisposable
 {
   /** The values, to read and to change. */
@@ -420,8 +421,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'changed':
         this.#checkClock?.(); // a remote write may have lost to a local write with a wrong timestamp
         this.#listeners.notify();
-        callListeners(() => this.emit('change'));
-        callListeners(() => this.emit('changedKeys', changeOf(this.#options.shape, output.entries!)));
+        callListeners(() => this.emit('change', changeOf(this.#options.shape, output.entries!) as MergeChange & void));
     }
   }
 
