@@ -137,12 +137,12 @@ it("a document's update that no message can carry is refused", async () => {
   expect(() => a.data.text.update(new Uint8Array(33 * 1024 * 1024))).toThrow("the transport's maxMessageBytes");
 });
 
-it('a `change` event names each value that a peer has written or deleted', async () => {
+it('`onRemoteChange` names each value that a peer has written or deleted', async () => {
   const { clock, a, b } = await openPair();
   a.data.prices.get('pear').set(1);
   await clock.run(100);
   const keys: string[] = [];
-  b.on('change', (change) => keys.push(...change.keys.map((path) => path.join('/'))));
+  b.onRemoteChange((change) => keys.push(...change.keys.map((path) => path.join('/'))));
   b.data.online.add('local');
   a.data.prices.get('apple').set(2);
   a.data.prices.get('apple').set(3);
@@ -151,4 +151,24 @@ it('a `change` event names each value that a peer has written or deleted', async
   a.data.online.add('ann');
   await clock.run(100);
   expect(keys.sort()).toEqual(['hits/monday/home', 'online/ann', 'prices/apple', 'prices/pear']);
+});
+
+it('a removed listener of `onRemoteChange` is not called', async () => {
+  const { clock, a, b } = await openPair();
+  const calls: string[] = [];
+  const remove = b.onRemoteChange(() => calls.push('removed'));
+  b.onRemoteChange(() => calls.push('kept'));
+  remove();
+  a.data.online.add('ann');
+  await clock.run(100);
+  expect(calls).toEqual(['kept']);
+});
+
+it('a `change` event has no argument, which a listener could take for an optional parameter', async () => {
+  const { clock, a, b } = await openPair();
+  const calls: unknown[][] = [];
+  b.on('change', (...values) => calls.push(values));
+  a.data.online.add('ann');
+  await clock.run(100);
+  expect(calls).toEqual([[]]);
 });

@@ -1,11 +1,14 @@
 import { newestCount } from '../../../base/clock/context.js';
+import { callListeners } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { soon } from '../../../base/waiting/index.js';
 import type { Replica } from '../types/type.js';
+import type { MergeChange } from './changed-keys.js';
 
-/** The `onChange` listeners of a replica. */
+/** The `onChange` and `onRemoteChange` listeners of a replica. */
 export class ChangeListeners {
   readonly #listeners = new Set<() => void>();
+  readonly #remoteListeners = new Set<(change: MergeChange) => void>();
   readonly #replica: Replica;
   readonly #clock: Clock;
   /**
@@ -24,8 +27,19 @@ export class ChangeListeners {
     return () => this.#listeners.delete(listener);
   }
 
+  addRemote(listener: (change: MergeChange) => void): () => void {
+    this.#remoteListeners.add(listener);
+    return () => this.#remoteListeners.delete(listener);
+  }
+
   notify(): void {
     for (const listener of this.#listeners) listener();
+  }
+
+  /** The remote listeners go first, so that the others find their caches invalidated. */
+  notifyOfRemoteChange(change: MergeChange): void {
+    for (const listener of [...this.#remoteListeners]) callListeners(() => listener(change));
+    this.notify();
   }
 
   /**

@@ -2,7 +2,7 @@ import type { Key } from '../../../base/core/key.js';
 import type { MergeShape } from '../state.js';
 import { pathOf, type Entry } from '../store.js';
 
-/** The argument of a replica's `change` event. */
+/** The values that another replica changed, as a listener of `onRemoteChange` gets them. */
 export interface MergeChange {
   /**
    * The values that were written or deleted, each once. A value is named by its name in the shape, followed by its keys

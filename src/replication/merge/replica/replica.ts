@@ -8,7 +8,7 @@ import { seedRandom } from '../../../base/core/random.js';
 import type { DropReason } from '../../../base/core/transport.js';
 import { checkSignal, deferred, holdProcessUntil, withTimeout, type Deferred } from '../../../base/waiting/index.js';
 import { decodeBlocks } from '../../../io/driver/blocks.js';
-import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
+import { ChannelDriver } from '../../../io/driver/channel-driver.js';
 import { reporter, createWarnOnce, type Report } from '../../../base/core/report.js';
 import { inMicrotask } from '../../../base/core/microtask.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
@@ -47,12 +47,12 @@ import {
   clockWentBackError,
 } from './problems.js';
 import { isFreshRecord, encodeRecords, replayInto } from './records.js';
+import type { MergeReplicaStatus } from './status.js';
 
 /** The events of a {@link MergeReplica}, with the arguments of their listeners. */
 export interface MergeReplicaEvents {
-  /** Another replica changed values. The argument names them. */
-  // Compatibility: `& void` keeps the `resolve` of a `Promise<void>` a valid listener.
-  change: [change: MergeChange & void];
+  /** Another replica changed values. {@link MergeReplica.onRemoteChange} also names them. */
+  change: [];
   /**
    * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without the values in
    * that transfer; or a change is too large for the transport.
@@ -69,16 +69,6 @@ export interface MergeReplicaEvents {
    * uncaught.
    */
   failed: [error: unknown];
-}
-
-/** The status of a {@link MergeReplica}. */
-export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
-  /** The other replicas. */
-  readonly peers: readonly NodeId[];
-  /** How many entries the state holds. A counter has one for each replica that added, or each run without a journal. */
-  readonly entries: number;
-  /** How many transfers from peers the replica dropped because they exceeded `maxIncomingBytes`. */
-  readonly droppedTransfers: number;
 }
 
 /** After how many bytes of records the journal is replaced by a checkpoint. */
@@ -270,6 +260,10 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
    */
   readonly onChange = (listener: () => void): (() => void) => this.#listeners.add(listener);
 
+  /** Calls the listener with the keys of the values that another replica changed. Returns a function that removes it. */
+  readonly onRemoteChange = (listener: (change: MergeChange) => void): (() => void) =>
+    this.#listeners.addRemote(listener);
+
   /** Returns the current status of the replica. */
   status(): MergeReplicaStatus {
     const { status } = this.#driver;
@@ -420,8 +414,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         return this.#driver.fail(outdatedError(this.#options.transport.id));
       case 'changed':
         this.#checkClock?.(); // a remote write may have lost to a local write with a wrong timestamp
-        this.#listeners.notify();
-        callListeners(() => this.emit('change', changeOf(this.#options.shape, output.entries!) as MergeChange & void));
+        this.#listeners.notifyOfRemoteChange(changeOf(this.#options.shape, output.entries!));
+        callListeners(() => this.emit('change'));
     }
   }
 

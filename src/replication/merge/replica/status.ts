@@ -1,0 +1,12 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { NodeStatus } from '../../../io/driver/channel-driver.js';
+
+/** The status of a `MergeReplica`. */
+export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
+  /** The other replicas. */
+  readonly peers: readonly NodeId[];
+  /** How many entries the state holds. A counter has one for each replica that added, or each run without a journal. */
+  readonly entries: number;
+  /** How many transfers from peers the replica dropped because they exceeded `maxIncomingBytes`. */
+  readonly droppedTransfers: number;
+}
