@@ -252,8 +252,10 @@ function checkSource(source: ConfigSource): ConfigSource {
  *   other files and `$$` in any file are unchanged. All of these warn: write `${HOST}`, use single quotes in `.env`, or
  *   pass a password in a variable.
  *
- * `${A:=x}` equals `${A:-x}`. `${A=x}` and `${A:x}` equal `${A-x}`, which uses `x` only if `A` is not set. A source
- * that cannot be read is tried again, with a backoff of up to a minute.
+ * `${A:-x}` uses `x` if `A` is empty or not set. `${A-x}` and `${A:x}` use it only if `A` is not set. `${A:=x}` and
+ * `${A=x}` work like `${A:-x}` and `${A-x}`, and also set `A` for later references.
+ *
+ * A source that cannot be read is tried again, with a backoff of up to a minute.
  *
  * @throws ConfigError if the first settings are rejected; InvalidOptionError
  */

@@ -12,7 +12,7 @@ import { systemClock } from './system.js';
 export interface LogOptions {
   /**
    * Receives warnings, and also background failures if there is no `onError`: pino, winston, `console` or a function.
-   * When dead letters are too frequent for a warning each, their count is reported within 10 s.
+   * Without `log` and `onError`, repeated warnings about dead jobs or dead letters are replaced by a count within 10 s.
    * An unknown option passed to a method, such as `queue.add`, is reported once to that object's `log`.
    *
    * @defaultValue none: warnings are emitted as process warnings

@@ -56,8 +56,9 @@ export interface ChannelOptions {
 /**
  * A named part of a {@link Transport} that carries the messages of one protocol.
  *
- * In a custom implementation, `send` must return `false` when too many messages wait, or the underlying socket or port
- * queues without a limit. It never calls a listener, and a delivered message's memory is never reused.
+ * In a custom implementation, `send` must return `false` when too many messages wait. Otherwise the underlying socket
+ * or port queues without a limit. `send` must not call a listener, and the memory of a delivered message must not be
+ * reused.
  *
  * `listen` reports the peers that are already connected, in a later microtask and never within the call. The
  * transport's `close` tells its own listeners that the peers are gone before it resolves. Nothing is delivered after

@@ -147,8 +147,6 @@ function warnOfWeights(problem: string): void {
  *
  * A lookup takes O(1), but the first one after a change takes O(virtual nodes). Uses 10 bytes per virtual node.
  *
- * The fullest of ten nodes is 25 % above the average with 40 virtual nodes each, 12 % with 160, and 5 % with 1000.
- *
  * @throws InvalidOptionError
  */
 export class HashRing extends Ring {

@@ -8,7 +8,8 @@ import { CustomNode, type CustomTransport } from './custom/transport.js';
  * Packets are neither encrypted nor signed, and the sender's id and address in them are not verified. Let only members
  * reach `receive`.
  *
- * Dropped packets of another cluster show in a log's `status().problems` only while it has no leader.
+ * Packets of another cluster are dropped, and show in the transport's `status().problems`. A replicated log lists them
+ * in its own `problems` only while it has no leader.
  *
  * @throws InvalidOptionError
  */

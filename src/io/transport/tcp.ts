@@ -20,6 +20,10 @@ export interface TcpTransport extends SecureTransport {
  *
  * With `listen: null`, `id` is optional and defaults to a random one. No two running processes may share an id.
  *
+ * A peer is dialed with one patient attempt, which continues as long as it makes progress. While it is stalled, quick
+ * attempts run beside it, in case it was lost in an outage. A web page that had a fast link starts with five quick
+ * attempts.
+ *
  * - TCP sends the host name of an address as SNI, for routers with TLS passthrough. If the peer does not respond, every
  *   second attempt omits it.
  * - While the patient attempt to dial a peer is stalled, a quick attempt starts after 2 s without progress, or after
@@ -29,10 +33,8 @@ export interface TcpTransport extends SecureTransport {
  *   attempt. WebSocket transports do the same.
  * - Up to 65,536 channels can listen.
  *
- * A peer is dialed with one patient attempt, which continues as long as it makes progress. While it is stalled, quick
- * attempts run beside it, in case it was lost in an outage. A web page that had a fast link starts with five quick
- * attempts. A peer that has not connected after 12 s causes one warning with the reason, and so does reaching
- * `maxConnections`.
+ * Without `onConnectionProblem`, a peer that has not connected after 12 s causes one warning with the reason, and so
+ * does reaching `maxConnections`.
  *
  * TLS and WebSocket add CPU time to every message, and a secret adds two round trips to a connection.
  *

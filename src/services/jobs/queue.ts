@@ -60,9 +60,8 @@ export interface SendOptions extends CallOptions {
    * The new job also goes behind a job that has its own `id`, has ever run, or has a parent or children. Any other job
    * counts as the same work, so give different kinds of work different keys or their own ids.
    *
-   * With `query`, the job is added as a new one, and merged after the commit. Its id then no longer exists.
-   *
-   * The waiting job is not locked. The merge happens when a worker next looks for jobs.
+   * With `query`, your transaction does not lock the waiting job. The job is added as a new one, and merged after the
+   * commit, when a worker next looks for jobs. Its id then no longer exists.
    *
    * @defaultValue none: every job is added
    */

@@ -32,7 +32,7 @@ export interface AppendResult<PositionType = Position> {
    * The position after the appended records, in the partitions that got them. `null` if you passed the option `query`,
    * since the records get their offsets only when your transaction commits.
    *
-   * To read from this position, pass the option `partition`.
+   * The position covers only those partitions, so also pass `partition` to `read` when you read from it.
    */
   readonly position: PositionType;
   /** The version of the last appended record; `null` unless the stream is versioned. */

@@ -56,10 +56,9 @@ export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {
   readonly schema?: Schema;
   /**
    * How this handle reads and writes records; it is not stored. With `'bytes'`, `data` is a `Uint8Array`, or `null` for
-   * no value, and any key and header name is allowed. A key or header value that is not plain text is `base64:...`.
-   * Use it for the records of other programs, and to copy records exactly. Not for aggregates and projections.
-   *
-   * With `'bytes'`, a key may be empty or long, and only the header name `quorate-id` is reserved.
+   * no value. A key may be empty or long, and any header name except `quorate-id` is allowed. A key or header value
+   * that is not plain text is `base64:...`. Use it for the records of other programs, and to copy records exactly. Not
+   * for aggregates and projections.
    *
    * @defaultValue `'json'`
    */

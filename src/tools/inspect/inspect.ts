@@ -83,8 +83,9 @@ export interface Inspection extends AsyncDisposable {
  * `/overview` returns the page's data: `/cluster` as `clusters`, and `/status` as `status`. `/views/PART/VIEW` returns
  * the data of a view, and takes the parameters of the page's URL, as in `/views/jobs/job?queue=mail&id=7`.
  *
- * A job or stream engine is read only while the page is open. If it is slow, the page shows the last counts with their
- * age. The page shows 50 queues, 50 streams and 50 groups, unhealthy ones first, and truncates long lists and strings.
+ * The counts of a job or stream engine are read only on request, such as while the page is open. If the engine is slow,
+ * the page shows the last counts with their age. The page shows up to 50 streams, and up to 50 queues and 50 groups
+ * with the unhealthy ones first. It truncates long lists and strings.
  *
  * @param parts - an app, or the objects to show by name, such as cluster members
  * @throws InvalidOptionError

@@ -23,8 +23,8 @@ export interface Part {
    * The built-in commands:
    *
    * - A member (`openMember`, `openStore`, `RaftNode`, `ZabNode`): `snapshot`; on the leader `transfer`, `add-member`,
-   *   `remove-member`. A backup also has `promote`, and a `MultiPaxosNode` has no `transfer`. The page offers
-   *   `force` only after a command has failed with `no-live-majority`.
+   *   `remove-member`. A backup also has `promote`, and a `MultiPaxosNode` has no `transfer`. The page offers to force
+   *   a membership change only after it has failed with `no-live-majority`.
    * - `Membership`: `leave`.
    * - `balancedFetch`, `reverseProxy`, `tcpProxy`: `drain`, `resume`.
    * - `balancerPart(balancer)`: `set-weight`, `add-server`, `remove-server`.

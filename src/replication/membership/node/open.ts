@@ -22,7 +22,8 @@ export interface OpenMembershipOptions
   /**
    * The addresses of some members, as `host:port`. Give all members the same list. Names are not needed, and those in a
    * record are ignored. One seed that answers is enough. Seeds are retried for as long as this member runs.
-   * The group tries a missing seed about every 10 seconds, and a member that is alone does so within 3 seconds.
+   * A member tries a seed about once a second until it first answers. If the seed later fails or leaves, the group
+   * backs off to one attempt about every 15 seconds, and a member that is alone finds it within 3 seconds.
    *
    * A DNS name stands for all its addresses. It is looked up again regularly, and unknown members there are joined.
    *

@@ -35,7 +35,7 @@ export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<Node
   readonly members: Members;
   /**
    * A journal that stores the values across restarts. It stays open when the replica closes.
-   * After a restart, an idle counter with one share for each replica is not rewritten.
+   * A restart does not rewrite an idle counter that has only one share for each replica.
    * @defaultValue none: after a restart, the replica gets the values from the other replicas
    */
   readonly journal?: Journal;

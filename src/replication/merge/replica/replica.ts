@@ -195,8 +195,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   /**
    * Resolves once this replica has all values of one running peer. Await it before serving requests.
    * If `members` is a source, it first waits for a list, and up to five seconds for a provisional list to become known.
-   * The peers need not list this replica yet. A later empty list is ignored, unless it lasts for five seconds and no
-   * listed peer has ever answered.
+   * A later empty list is ignored, unless it lasts for five seconds and no listed peer has ever answered. The peers
+   * need not list this replica yet.
    *
    * If the whole group is starting, it resolves once it has the values of all peers. If some stay silent for five
    * seconds, its journal's values or those of one starting peer are enough.

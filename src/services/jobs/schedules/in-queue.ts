@@ -58,7 +58,7 @@ export interface ScheduleStatus {
  * With the same `version`, or none, a definition that was replaced within the last day does not come back at once, as
  * when an old replica restarts during a rolling update. The call warns, and the replica follows the stored definition.
  * The last eight definitions are remembered. A process that has itself defined the stored schedule in a queue can roll
- * back at once.
+ * back at once, and so can any call with `runBy: 'workers'`.
  *
  * A slot costs one write, and one or two reads in each definer. Each definer also polls each schedule about every 15
  * seconds.

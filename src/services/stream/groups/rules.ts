@@ -71,7 +71,7 @@ export interface ConsumeOptions extends LogOptions {
    * `Infinity`, no record is skipped. Repeated crashes of the process during a record count as failures; without this
    * option, five crashes make a dead letter, and a `RetryLaterError` does not count.
    *
-   * With this option, crashes make a dead letter only after at least four.
+   * If you set this option below 4, it still takes four crashes to make a dead letter.
    *
    * @defaultValue 10, or 150 with `openApp`
    */

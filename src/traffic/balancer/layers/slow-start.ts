@@ -55,15 +55,14 @@ const unsupportedReasons = () => ({
  * multiplied by max(`minWeight`, (t / `windowMs`) ^ (1 / `aggression`)), as in Envoy, where t is the time since its
  * slow start began.
  *
- * Servers added before the first request start with their full weight. It has little effect when requests are few. With
- * `LeastConnections` it limits a server's concurrent requests, not how often the server is picked.
+ * Servers added before the first request start with their full weight. Slow start has little effect when requests are
+ * few, or when all servers warm up together, because weights are relative. With `LeastConnections` it limits a server's
+ * concurrent requests, not how often the server is picked.
  *
  * By default, next to one full-weight server, a new server starts with 1 request in 11.
  *
  * Put it inside health layers, and around a strategy that accepts fractional weights. O(1) per request; weights are
  * updated a hundred times per window. There is no timer.
- *
- * Weights are relative, so it also has little effect if all servers warm up together.
  *
  * @typeParam Context - the context of the inner balancer
  */

@@ -227,7 +227,8 @@ function createTarget(
  * unanswered call.
  *
  * A response without a status fails with `internal`, one that is not gRPC with `not-rpc`, and several messages or none
- * instead of one with `not-supported`. These have the outcome `unknown`, and are not retried.
+ * instead of one with `not-supported`. These have the outcome `unknown`, and are not retried. Common HTTP errors follow
+ * gRPC's standard mapping instead: 404 gives `unknown-method`, and 429, 502, 503 and 504 give `unavailable`.
  *
  * @throws InvalidOptionError
  */

@@ -77,9 +77,11 @@ export interface HttpHandlerOptions extends LogOptions {
  * In three cases, `undefined` travels as it does without the option: if only one side has it, with Protobuf or a custom
  * codec, and as an item of a client stream. A schema such as `z.string().optional()` still restores it.
  *
- * Connect is selected by the content types `application/proto`, `application/connect+proto` and
- * `application/connect+json`, and by `connect=v1` in a GET; gRPC and gRPC-Web get 415. Its header `connect-timeout-ms`
- * sets the deadline. An unreadable body in a unary call is `invalid_argument`. Error details above 1 MiB are left out.
+ * Connect is selected by the header `connect-protocol-version`, by the content types `application/proto`,
+ * `application/connect+proto` and `application/connect+json`, or by `connect=v1` in a GET. gRPC and gRPC-Web get 415.
+ *
+ * In Connect, the header `connect-timeout-ms` sets the deadline. An unreadable body in a unary call is
+ * `invalid_argument`. Error details above 1 MiB are left out.
  *
  * A stream sends its headers with the first item over Connect, and at its first `await` or `yield` over plain HTTP. An
  * error response has `Retry-After` if that time is known.

@@ -108,17 +108,17 @@ export interface TaskStatus {
  *
  * Prefer `quorate/jobs`, unless your only server is etcd, Consul, ZooKeeper or NATS.
  *
- * To keep tasks in order, a process schedules at most 16 tasks per millisecond. A task is delayed by at most 10 s:
- * beyond 160,000 tasks with one `runAt`, the rest run in any order.
+ * Tasks that one process adds with the same due time start in the order it added them. A retried task goes to the back.
+ * Several workers may overtake each other by a few tasks.
+ *
+ * To keep that order, a process schedules at most 16 tasks per millisecond. A task is delayed by at most 10 s: beyond
+ * 160,000 tasks with one `runAt`, the rest run in any order.
  *
  * Workers use their own clocks, but ignore a forward jump until it has lasted 5 s. If a worker whose clock is ahead
  * dies, that delays its running tasks by at most 30 s more.
  *
  * Adding a task takes one read and 3 small writes. Running it takes about 8 store requests, and one for each
  * `checkpoint`, regardless of queue length. Idle workers poll every 10 s, and new tasks wake them.
- *
- * Tasks start in order of their due time. Tasks that one process adds with the same due time start in the order it
- * added them. A retried task goes to the back. Several workers may overtake each other by a few tasks.
  */
 export class Tasks<Input = unknown, Result = unknown> {
   readonly #store: CoordinationStore;
