@@ -84,8 +84,9 @@ export interface AsyncNodeHooks {
  *
  * - A backup rejoins the in-sync set once it has caught up and acknowledges commands within half of `maxLagMs`. Until
  *   then, the primary lists it in `status().problems` as `no-majority`.
- * - Each member reads the record once per election timeout. It reports an outage of the store once, and lists it in
- *   `status().problems`. That list also shows why a member cannot be promoted, with the remedy.
+ * - Each member reads the record once per election timeout, and once per heartbeat interval while the store fails. It
+ *   reports an outage of the store once, and lists it in `status().problems`. That list also shows why a member cannot
+ *   be promoted, with the remedy.
  * - If a stopping primary's backup has just returned, the primary first waits until that backup is in sync, which takes
  *   about `maxLagMs`.
  * - A member whose address in `members` differs from the one in its log, and that finds no primary, marks the record in

@@ -399,7 +399,8 @@ export class RpcServer implements AsyncDisposable {
    * responses wait for a transport's send queue. After `timeoutMs` it aborts the signals of the remaining calls. Close
    * the transports afterwards. Safe to call twice.
    *
-   * Clients switch servers without failing a call, unless they connect just as the transport closes.
+   * Clients that have another server send new calls there. Those calls do not fail, unless a client connects just as
+   * the transport closes.
    */
   close(options: CloseOptions = {}): Promise<void> {
     checkOptionKeys('close', options, 'timeoutMs', this.warnOnce);

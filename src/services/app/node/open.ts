@@ -45,8 +45,9 @@ export function openApp(
  * and that the schema is neither named after a role nor on the search path. The choice is made at the first start, and
  * all later processes follow it. A dump of such an app must include both schemas.
  *
- * If your role is named `quorate`, the store's tables `quorate.sessions`, `quorate.entries` and `quorate.store` shadow
- * your own tables with those names. Qualify yours with their schema, as in `public.sessions`.
+ * If the schema `quorate` already has such a store and your role is also named `quorate`, the store's tables
+ * `sessions`, `entries` and `store` shadow your own tables with those names. Qualify yours with their schema, as in
+ * `public.sessions`.
  *
  * @param url - `memory:`, `quorate://a=HOST:PORT,b=HOST:PORT`, `sqlite:FILE`, `postgres://`, `mysql://`, `mariadb://`
  *   or `redis://`. The command line reads the same URL from `QUORATE_URL`. `undefined` is refused.

@@ -41,7 +41,7 @@ export interface RedisOptions extends RedisAccess, ServerStoreOptions {
  * Each call is one round trip. A process with watches polls once per `pollMs`, and lists a prefix again only after a
  * change under it or a missed notification.
  *
- * A process has 2 connections, and one more to each sentinel.
+ * A process has one connection, a second one once it waits for a change, and one to each sentinel.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`

@@ -60,8 +60,9 @@ export interface ScheduleStatus {
  * The last eight definitions are remembered. A process that has itself defined the stored schedule in a queue can roll
  * back at once, and so can any call with `runBy: 'workers'`.
  *
- * A slot costs one write, and one or two reads in each definer. Each definer also polls each schedule about every 15
- * seconds.
+ * In a queue, a slot costs one write, and one or two reads in each definer. In a store, it costs three writes and a
+ * lock. Each definer also polls each schedule about every 15 seconds. With `runBy: 'workers'`, only the workers poll,
+ * and they read one index for all their schedules.
  */
 export interface Schedule extends AsyncDisposable {
   readonly name: string;

@@ -79,7 +79,7 @@ export interface ConsumerStatus {
  * Kafka. With `database`, that happens only if the letter was replayed or dropped meanwhile.
  *
  * A partition that keeps failing outside the handler, as when one process cannot reach its database, goes to another
- * process for a while.
+ * process for a while. On Kafka, that happens only if all partitions of the process keep failing.
  *
  * A pause or a handover ends the delay of a `RetryLaterError`, and `replayDead` waits through it.
  */

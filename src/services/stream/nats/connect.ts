@@ -73,8 +73,8 @@ export interface NatsStreamsOptions
  * Sizes are estimated: a stream keeps `maxBytes`, and up to 70 bytes more for each record. NATS adds about 150 bytes to
  * each message.
  *
- * Appends from the same event loop turn share one round trip. With replicas, records of one key wait for each other, so
- * a single hot key is limited to one record per round trip.
+ * In a stream that is not versioned, appends from the same event loop turn share one round trip. With replicas, its
+ * records of one key wait for each other, so a single hot key is limited to one record per round trip.
  *
  * In a versioned stream, each message spans 1,000 offsets, and `lag` and the size count messages: records of one key
  * that were appended together count as one.

@@ -101,7 +101,8 @@ function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'da
  * If an append waits for a key that a transaction has locked, later appends from that process wait behind it, to keep
  * their order. A waiting aggregate command blocks nothing else.
  *
- * Reading a page of a partition or of a key takes one statement. Concurrent appends from one process are batched.
+ * Reading a page of a partition or of a key takes one statement, unless the read must first assign offsets to records
+ * that were appended in a transaction. Concurrent appends from one process are batched.
  *
  * When two processes race for one key, PostgreSQL may log a lock timeout, or a null value in the column `version`. That
  * statement has written nothing, and the append is retried.

@@ -84,8 +84,8 @@ export interface CommitNodeStatus extends Omit<NodeStatus, 'admitted'>, CommitSt
  * read-only votes may leave no record, and a change of protocol loses all records.
  *
  * The list below gives the cost until all N participants know of a commit, when F failures are tolerated, and the
- * acceptors and the coordinator run on participants. The figures for Paxos Commit are measured. The others follow Gray
- * and Lamport, "Consensus on Transaction Commit" (2006).
+ * acceptors and the coordinator run on participants. The figures for Paxos Commit are measured. The others are
+ * calculated as in Gray and Lamport, "Consensus on Transaction Commit" (2006).
  *
  * - Two-phase commit: 3N − 3 messages, 3 message delays, N + 1 forced writes.
  * - With a replicated log: 3N − 3 + 2F messages, 5 message delays, N + F + 1 forced writes.

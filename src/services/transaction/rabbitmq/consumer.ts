@@ -131,7 +131,8 @@ interface ConsumerActivity {
 export interface RabbitMqConsumer extends AsyncDisposable {
   /**
    * Stops handling new messages, waits up to `drainMs` for handlers, and disconnects. Unfinished messages return to the
-   * queue. A standby consumer then continues in order. Closing twice is harmless.
+   * queue. If the queue has `x-single-active-consumer`, a standby consumer then continues in order. Closing twice is
+   * harmless.
    */
   close(): Promise<void>;
 }

@@ -74,7 +74,8 @@ const ASYNC_COMMIT = "set_config('synchronous_commit', 'off', true)";
  * A transaction of n steps takes this many forced writes (writes that wait for the disk):
  *
  * - Functions with `undo`: n + 2 in the store, plus those of the services.
- * - `inDatabase`: 2n + 2, or n with the store in the same database. Two steps then take 11 statements.
+ * - `inDatabase`: 2n + 2. It is n with `run`, if this table and the steps' `BranchFence` get the same `Database`
+ * object. Two steps then take 11 statements.
  * - XA: 3n + 2 in PostgreSQL, and 3n + 3 in MariaDB. Two steps take 17 and 24 statements.
  *
  * The textbook protocols take n + 2 for a saga of `inDatabase` steps, 2n + 2 for functions with their services, and

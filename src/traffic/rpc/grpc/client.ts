@@ -223,8 +223,8 @@ function createTarget(
  * another server when that is safe. It connects on demand, and keeps the process alive only while a call is open.
  *
  * Reconnects back off from 0.1 to 2 s. After a GOAWAY, or when a source drops a server, its open calls finish and new
- * ones go elsewhere. Calls wait while their server is at its limit of streams. The client also pings after an
- * unanswered call.
+ * ones go elsewhere. Calls wait while their server is at its limit of streams. Unless `keepAliveMs` is `Infinity`, the
+ * client pings a server when a call times out without any response.
  *
  * A response without a status fails with `internal`, one that is not gRPC with `not-rpc`, and several messages or none
  * instead of one with `not-supported`. These have the outcome `unknown`, and are not retried. Common HTTP errors follow

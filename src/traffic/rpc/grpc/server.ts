@@ -235,8 +235,9 @@ function notGrpc(): Response {
  * `reply-dropped` instead.
  *
  * Reflection describes methods with a `.proto` file, `ErrorInfo`, `RetryInfo`, health and itself. With `compression`,
- * servers and clients compress messages of 256 bytes or more. Clients may ping at any rate. A bidirectional stream also
- * sends its headers when its handler begins to read, if any are set.
+ * servers and clients compress messages of 256 bytes or more. Clients may ping at any rate. A stream sends its headers
+ * with its first item, or at `sendHeaders(context)`. A bidirectional stream also sends them when its handler begins to
+ * read, if any are set.
  *
  * The message of a status is cut at 1,500 bytes, or less beside large details. Details above 2 KiB are left out, and
  * the message says so.

@@ -81,7 +81,8 @@ export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptio
  *
  * ProtoJSON writes names in camel case or as their `json_name`, 64-bit integers as strings, `bytes` as base64, and
  * enums by name. `NaN`, `Infinity` and `-0` are strings, and a default without presence is omitted. Well-known types
- * are plain values, and an `Any` has its fields with `@type`, which must name a loaded type.
+ * are plain values, and an `Any` has its fields with `@type`, which must name a loaded type. An `Any` that holds a
+ * well-known type has its plain value under `value`.
  *
  * ProtoJSON also accepts the names in the file, a number up to 2⁵³ − 1 for a 64-bit integer, a string for any number,
  * URL-safe or unpadded base64, an enum's number, `null` for a default, and other time zones.
