@@ -14,7 +14,7 @@ import { ExtendedWindow } from '../breaker/outcome-window.js';
 import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from '../calls/repeating.js';
 import { discard, responseFailureOf, tryClassify } from '../http-answers.js';
 import type { CallOptions } from '../policy.js';
-import { breakerVerdictOf, isNotYet, type Verdict } from '../verdict.js';
+import { breakerVerdictOf, isFinalError, isNotYet, type Verdict } from '../verdict.js';
 
 /** Options of {@link Failover}. */
 export interface FailoverOptions extends RepeatRules {
@@ -71,7 +71,7 @@ export class Failover {
   readonly #isStandby: boolean;
   /** The index of the current target. In `active` mode, the next target in round-robin order. */
   #current = 0;
-  /** For each target, whether its last answer was of the kind `not-yet`. */
+  /** For each target, whether it has answered with the kind `not-yet`, and has neither failed nor succeeded since. */
   readonly #isFollower: boolean[] = [];
 
   /** @throws InvalidOptionError */
@@ -128,13 +128,14 @@ export class Failover {
           response = result;
           mayBeDone ||= mayHaveBeenDone(failure, this.#options);
         } catch (error) {
-          checkSignal(options.signal);
-          if (attempt.hasStarted) this.#isFollower[index] = isNotYet(error);
+          if (attempt.hasStarted) this.#isFollower[index] = this.#staysFollower(index, error, options.signal);
           else if (this.#isFollower[index]) order.push(index);
+          checkSignal(options.signal);
           if (attempt.hasStarted && !this.#shouldFailOver(error)) throw afterEffects(mayBeDone, error);
           mayBeDone ||= mayHaveBeenDone(error, this.#options);
-          // A target's own error is more informative than `circuit-open`.
-          if (attempt.hasStarted || lastFailure === undefined) lastFailure = { error };
+          // `circuit-open` and the refusal of a known follower say less than an earlier error.
+          if (lastFailure === undefined || (attempt.hasStarted && !(isLastResort && isNotYet(error))))
+            lastFailure = { error };
         } finally {
           if (this.#isStandby) this.#selectTarget();
         }
@@ -186,6 +187,12 @@ export class Failover {
       .map((breaker) => breaker.status())
       .filter(({ state, retryAfterMs }) => (countsDueProbes ? retryAfterMs === 0 : state === 'closed'));
     return usable.length > 1;
+  }
+
+  /** Whether a target is a last resort after this error. A follower remains one until it shows that it is down. */
+  #staysFollower(index: number, error: unknown, signal: AbortSignal | undefined): boolean {
+    if (isNotYet(error)) return true;
+    return this.#isFollower[index] === true && (isFinalError(error) || breakerVerdictOf(error, signal) === 'ignored');
   }
 
   /** Whether a failed call may be retried on the next target. */

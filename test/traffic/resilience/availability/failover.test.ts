@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { OverloadedError, QuorateError } from 'quorate/core';
+import { OverloadedError, QuorateError, TimeoutError } from 'quorate/core';
 import { Failover, type FailoverOptions } from 'quorate/resilience';
+import { RequestError } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
 import { uncaughtDuring } from '../../../replication/raft/node-cluster.js';
 
@@ -247,6 +248,9 @@ describe('Failover with targets that answer `not-leader`', () => {
     return { failover, clock, switches, ask };
   }
 
+  const leaderThrows = (leader: string, error: Error) => (target: string) =>
+    Promise.reject(target === leader ? error : new QuorateError('not-leader', 'ask the leader'));
+
   it('switches to the leader, and stops asking the followers', async () => {
     const { ask, switches } = await findLeader();
     expect([await ask('asia'), switches.at(-1)]).toEqual([['asia'], 'asia']);
@@ -268,5 +272,29 @@ describe('Failover with targets that answer `not-leader`', () => {
     const { ask, failover } = await findLeader();
     await failover.run(() => Promise.reject(new Error('down'))).catch(() => {});
     expect(await ask('eu')).not.toContain('eu');
+  });
+
+  it('stops asking a follower that has hung until the timeout of a call', async () => {
+    const { ask, failover } = await findLeader();
+    const timeout = new AbortController();
+    const hangAtEu = (target: string): void => {
+      if (target !== 'eu') throw new QuorateError('not-leader', 'ask the leader');
+      timeout.abort(new TimeoutError('the call', 2000));
+      throw timeout.signal.reason;
+    };
+    await failover.run(hangAtEu, { signal: timeout.signal }).catch(() => {});
+    expect(await ask('nobody')).not.toContain('eu');
+  });
+
+  it.each(['sold-out', 'not-found'])('asks a new leader again after it has answered `%s`', async (code) => {
+    const { ask, failover } = await findLeader();
+    await failover.run(leaderThrows('us', new RequestError(code, 'refused'))).catch(() => {});
+    expect(await ask('us')).toContain('us');
+  });
+
+  it("throws the leader's error instead of a follower's", async () => {
+    const { failover } = await findLeader();
+    const busy = new RequestError('overloaded', 'busy');
+    await expect(failover.run(leaderThrows('asia', busy))).rejects.toBe(busy);
   });
 });
