@@ -114,7 +114,10 @@ export class WeightedLeastBusy extends NginxLeastConnections {
   #fasterServers(scheduled: Member, candidates: readonly Member[]): ReadonlySet<Member> {
     const faster = candidates.filter((other) => this.#times?.isFarSlower(scheduled, other));
     const canTakeOver = faster.length > 0 && weightOf(faster) / weightOf(this.active()) >= MIN_FASTER_SHARE;
-    return new Set(canTakeOver ? faster : []);
+    if (!canTakeOver) return new Set();
+    // A canary beside the servers that take over is usually idle, and would get most of the requests.
+    const minWeight = MIN_RELATIVE_WEIGHT * faster.reduce((max, { weight }) => Math.max(max, weight), 0);
+    return new Set(faster.filter(({ weight }) => weight > minWeight));
   }
 
   /** @internal */

@@ -103,6 +103,12 @@ it('a canary keeps its share if the other server was once as fast', () => {
   expect(shareIn(60_000)).toBeCloseTo(5, 0);
 });
 
+it('a canary keeps its share while a large server takes over from a slow one', () => {
+  const { shareIn } = load({ a: 5, b: 45, c: 50 }, 8, (node) => (node === 'c' ? 1000 : 40));
+  shareIn(5000);
+  expect(shareIn(10_000)).toBeCloseTo(5, 0);
+});
+
 it('a fast canary keeps its share beside many servers of little more weight', () => {
   const { shareIn } = load({ a: 1, b: 2, c: 2, d: 2, e: 3 }, 4, (node) => (node === 'a' ? 10 : 600));
   expect(shareIn(200_000)).toBeCloseTo(10, 0);
