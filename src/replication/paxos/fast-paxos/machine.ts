@@ -7,7 +7,7 @@ import { parseWith } from '../single-decree/parse.js';
 import type { PaxosState } from '../single-decree/state.js';
 import { acceptFast, fastValueToKeep } from './rules.js';
 
-/** Options of {@link createFastPaxos}. **Experimental.** @group Machine */
+/** Options of {@link createFastPaxos}. **Beta.** @group Machine */
 export interface FastPaxosOptions extends Omit<PaxosOptions, 'quorums'> {
   /**
    * The size of a classic quorum. A larger classic quorum allows a smaller fast quorum. Must be the same on all nodes.
@@ -18,7 +18,7 @@ export interface FastPaxosOptions extends Omit<PaxosOptions, 'quorums'> {
 }
 
 /**
- * **Experimental**: no node runs this machine, so only simulations have tested it.
+ * **Beta**: no node runs this machine, so only simulations have tested it.
  *
  * Creates a Fast Paxos machine for one value (Lamport 2006). Proposers send their values directly to the acceptors in
  * round 0. A value that a fast quorum accepts in that round is chosen after two message delays instead of four. If
@@ -44,7 +44,7 @@ export function createFastPaxos(options: FastPaxosOptions, state: PaxosState): P
   });
 }
 
-/** Like {@link parsePaxosMessage}, for the messages of {@link createFastPaxos}. **Experimental.** @group Machine */
+/** Like {@link parsePaxosMessage}, for the messages of {@link createFastPaxos}. **Beta.** @group Machine */
 export function parseFastPaxosMessage(value: unknown): PaxosMessage | undefined {
   return parseWith(value, (ballot) => (ballot === null ? null : parseBallot(ballot)));
 }

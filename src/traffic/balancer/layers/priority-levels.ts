@@ -54,7 +54,7 @@ export interface PriorityLevel {
  * A pick costs one random number and the level's pick. A change costs O(levels log levels).
  *
  * A draining server does not count at all. A server of a scale-up that has yet to pass its `HealthChecks` moves load to
- * the next level, but causes no panic.
+ * the next level, but does not put its own level into panic mode.
  *
  * With a hashing strategy, a request's key also chooses its level or zone, so keys move when load shifts.
  *

@@ -67,8 +67,8 @@ export interface DnsEndpointsOptions extends LogOptions {
   /** The maximum number of records in an answer. A larger answer counts as a failure. @defaultValue 4096 */
   readonly maxNodes?: number;
   /**
-   * Called for each query that failed, and for SRV records that were left out. Errors that this function throws go to
-   * `log`.
+   * Called for failed queries, with a backoff during an outage, and for SRV records that were left out. Errors that
+   * this function throws go to `log`.
    *
    * @defaultValue none: the errors go to `log`
    */
