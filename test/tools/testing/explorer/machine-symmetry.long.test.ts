@@ -87,7 +87,7 @@ describe('symmetry reduction', () => {
     const model = raft({ elections: 1 });
     const [all, some] = [model, { ...model, symmetry: serversSymmetry() }].map((one) => exploreMachines(one, options));
     expect(some!.properties.map(({ outcome }) => outcome)).toEqual(all!.properties.map(({ outcome }) => outcome));
-    expect([all!.distinct, some!.distinct]).toEqual([15_461, 2586]);
+    expect([all!.distinct, some!.distinct]).toEqual([18_539, 3099]);
   });
 
   const forgetful: RaftModel = raft({
