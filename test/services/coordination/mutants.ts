@@ -51,8 +51,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'waits for the engine to say that a lock is lost',
     suite: mutex,
     file: 'services/coordination/session.ts',
-    find: 'if (this.#clock.now() < this.#validUntil) return;',
-    replace: 'if (this.#clock.now() < Infinity) return;',
+    find: 'this.#clock.now() >= this.#validUntil',
+    replace: 'this.#clock.now() >= Infinity',
   },
   {
     name: 'grants a lock whose session expired during the wait',
