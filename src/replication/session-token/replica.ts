@@ -100,7 +100,7 @@ const OPTION_KEYS = 'positions onChange settle flush endOf isRetired maxTokenByt
  * allowed.
  */
 function checkKeys(options: SessionReplicaOptions): void {
-  const replicaFields = { data: undefined, _events: undefined, _eventsCount: undefined };
+  const replicaFields = { data: undefined, onRemoteChange: undefined, _events: undefined, _eventsCount: undefined };
   if (isPlain(options))
     checkOptionKeys<SessionReplicaOptions, typeof OPTION_KEYS>(
       'SessionReplica',
