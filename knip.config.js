@@ -1,9 +1,10 @@
 /** @type {import('knip').KnipConfig} */
 export default {
   workspaces: {
-    // What package.json exports, tests and configurations is found without being listed here.
+    // Configuration files are found without being listed here.
     '.': {
       entry: [
+        'src/{index,entries/**/*}.ts',
         'scripts/*/main.ts',
         'scripts/{checks/size,guides/llms,guides/quorum-guide,site/search}.ts',
         'scripts/matrix/programs/*',
@@ -35,11 +36,23 @@ export default {
     bench: {
       entry: ['suites/*.ts', 'compare/release.js', 'proxy/{program.js,fetching.ts}'],
       project: ['**/*.{ts,js}'],
-      ignoreDependencies: ['quorate'],
     },
   },
   // Packages of their own, which only their tests install.
   ignore: ['test/e2e/{orms,frameworks}/**', 'test/e2e/consumers/projects/**'],
+  // Programs of the operating system.
+  ignoreBinaries: [
+    'apt-get',
+    'dpkg',
+    'etcd',
+    'mount',
+    'nginx',
+    'nsenter',
+    'systemd-notify',
+    'umount',
+    'wine',
+    'wineserver',
+  ],
   // A deprecated name is a second export of the same value.
   exclude: ['duplicates'],
   ignoreExportsUsedInFile: { interface: true, type: true },

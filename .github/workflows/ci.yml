@@ -13,7 +13,7 @@ jobs:
     runs-on: ubuntu-latest
     # The servers that tests start are packages of this Debian release.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v4
@@ -38,7 +38,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
       - run: npm ci
       - run: npm pack
       - run: npm run demo

@@ -18,7 +18,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - run: npm ci
       - id: list
         shell: bash
@@ -35,7 +35,7 @@ jobs:
     timeout-minutes: 90
     # The servers that tests start are packages of this Debian release.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v4

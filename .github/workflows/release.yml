@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 120
     # The servers that tests start are packages of this Debian release.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v4
@@ -56,7 +56,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - id: pages
         uses: actions/configure-pages@v5
       - run: npm ci
@@ -76,7 +76,7 @@ jobs:
     steps:
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/download-artifact@v4
         with:
           name: tarball

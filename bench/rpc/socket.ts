@@ -7,7 +7,7 @@ export const socket: Contender = {
   async serve() {
     const chunk = new Uint8Array(CHUNK_BYTES);
     const server = createServer((connection) => {
-      connection.on('data', (request) => {
+      connection.on('data', (request: Buffer) => {
         let left = request.readUInt32BE();
         const write = (): void => {
           while (left > 0) {

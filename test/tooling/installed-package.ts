@@ -14,7 +14,8 @@ export function run(cwd: string, command: string, args: readonly string[]): stri
 /** Builds this checkout if needed, packs it into `folder`, and returns the tarball's path. */
 export function packCheckout(folder: string): string {
   run(root, process.execPath, ['scripts/build/when-needed.js']);
-  run(root, 'npm', ['pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', folder]);
+  // Inside the checkout, `devEngines` makes npm refuse the older versions of Node.js that `npm run matrix` tests.
+  run(folder, 'npm', ['pack', root, '--ignore-scripts', '--loglevel=error']);
   return join(
     folder,
     readdirSync(folder).find((file) => file.endsWith('.tgz'))!,

@@ -1,14 +1,20 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
+interface LockedPackage {
+  readonly resolved?: string;
+  readonly dev?: boolean;
+  readonly devOptional?: boolean;
+  readonly engines?: { readonly node?: string };
+}
+
 interface Lockfile {
-  readonly packages: Record<string, { readonly resolved?: string; readonly engines?: { readonly node?: string } }>;
+  readonly packages: Record<string, LockedPackage>;
 }
 
 interface Manifest {
   readonly dependencies: Record<string, string>;
   readonly devDependencies?: Record<string, string>;
-  readonly overrides?: Record<string, string>;
 }
 
 function read<T>(file: string): T {
@@ -29,21 +35,18 @@ describe.each([
   it('contains no registry URLs, so that installs use the configured registry', () => {
     expect(Object.values(packages).filter(({ resolved }) => resolved !== undefined)).toEqual([]);
   });
-
-  // Prisma's CLI depends on a package that needs a newer Node.js, but does not load it to generate a client.
-  if (folder === 'test/e2e/orms/') return;
-
-  it('has no package that requires a Node.js major version above 20', () => {
-    const needsNewer = ({ engines }: Lockfile['packages'][string]): boolean =>
-      /^\s*>=?\s*2[1-9](?!.*\^20)/.test(engines?.node ?? '');
-    expect(Object.keys(packages).filter((name) => needsNewer(packages[name]!))).toEqual([]);
-  });
 });
 
-it('dependencies have exact versions, and rollup is pinned to a version that installs everywhere', () => {
-  const { dependencies, devDependencies, overrides } = read<Manifest>('package.json');
+it('no package that users install requires a Node.js major version above 20', () => {
+  const packages = Object.entries(read<Lockfile>('package-lock.json').packages);
+  const installed = packages.filter(([, { dev, devOptional }]) => !dev && !devOptional);
+  expect(installed.map(([name]) => name)).toContain('node_modules/p-retry');
+  expect(installed.filter(([, { engines }]) => /^\s*(>=?|\^)\s*2[1-9]/.test(engines?.node ?? ''))).toEqual([]);
+});
+
+it('dependencies have exact versions', () => {
+  const { dependencies, devDependencies } = read<Manifest>('package.json');
   const bench = read<Manifest>('bench/package.json');
   for (const version of Object.values({ ...dependencies, ...devDependencies, ...bench.dependencies }))
     expect(version).toMatch(/^(npm:[a-z]+@)?\d+\.\d+\.\d+$/);
-  expect(overrides).toEqual({ rollup: '4.60.0' });
 });

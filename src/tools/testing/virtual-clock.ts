@@ -63,7 +63,9 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Calls `callback` once the clock has advanced by `ms`, or never if `ms` is `Infinity`.
+   * Calls `callback` once the clock has advanced by `ms`, or never if `ms` is `Infinity`. Unlike the platform's timers,
+   * it does not restore the values of `AsyncLocalStorage`.
+   *
    * @throws InvalidOptionError
    */
   after(ms: number, callback: () => void): Cancel {

@@ -20,11 +20,19 @@ function unpack(commit: string, folder: string, ...paths: string[]): void {
   rmSync(archive);
 }
 
+/** The tests of 1.0.0 expect `expect.poll` to call its function without arguments, as it did before Vitest 5. */
+const POLL_WITHOUT_ARGUMENTS = `
+import { expect } from 'vitest';
+const { poll } = expect;
+expect.poll = (read, options) => poll(() => read(), options);
+`;
+
 /** Unpacks a commit into `folder`, with today's source, loader and dependencies in place of its own. */
 export function checkOut(commit: string, folder: string): void {
   unpack(commit, folder);
   rmSync(join(folder, 'src'), { recursive: true });
   for (const path of ['src', 'test/support/loader']) cpSync(path, join(folder, path), { recursive: true });
+  appendFileSync(join(folder, 'test/support/loader/setup.js'), POLL_WITHOUT_ARGUMENTS);
   const manifestOf = (root: string) =>
     JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { scripts: object };
   writeFileSync(

@@ -70,6 +70,8 @@ async function listenOnFreePort(): Promise<{ server: Server; port: number }> {
   return { server, port: (server.address() as AddressInfo).port };
 }
 
+const inOrder = { concurrent: false, timeout: TIMEOUT_MS };
+
 // Each cluster has its own folder, so the suites can run concurrently. The quick tests run only the cluster with
 // certificates.
 describe.runIf(isThorough).concurrent('a demo cluster started with `--keep`', () => {
@@ -87,7 +89,7 @@ describe.runIf(isThorough).concurrent('a demo cluster started with `--keep`', ()
     await cluster.ended;
   }, TIMEOUT_MS);
 
-  it.sequential('serves `put` and `get` from other terminals', { timeout: TIMEOUT_MS }, async () => {
+  it('serves `put` and `get` from other terminals', inOrder, async () => {
     const put = await demo(folder, 'put', 'a', '{"b":[1]}', '--json');
     expect(put).toMatchObject({ code: 0, stderr: '' });
     expect(JSON.parse(put.stdout)).toEqual({ key: 'a', node: expect.any(String), term: expect.any(Number) });
@@ -96,18 +98,18 @@ describe.runIf(isThorough).concurrent('a demo cluster started with `--keep`', ()
     expect(await demo(folder, 'get', 'a')).toMatchObject({ code: 0, stdout: '{"b":[1]}\n' });
   });
 
-  it.sequential('stores a value that is not JSON as a string', { timeout: TIMEOUT_MS }, async () => {
+  it('stores a value that is not JSON as a string', inOrder, async () => {
     expect(await demo(folder, 'put', 'text', 'a word')).toMatchObject({ code: 0 });
     expect(await demo(folder, 'get', 'text')).toMatchObject({ code: 0, stdout: 'a word\n' });
   });
 
-  it.sequential('`get` exits with code 1 for a missing key', { timeout: TIMEOUT_MS }, async () => {
+  it('`get` exits with code 1 for a missing key', inOrder, async () => {
     expect(await demo(folder, 'get', 'none')).toEqual({ code: 1, stdout: '', stderr: 'there is no "none"\n' });
     const json = await demo(folder, 'get', 'none', '--json');
     expect(json).toEqual({ code: 1, stdout: '{"key":"none","found":false,"value":null}\n', stderr: '' });
   });
 
-  it.sequential('`status` lists the servers and their roles', { timeout: TIMEOUT_MS }, async () => {
+  it('`status` lists the servers and their roles', inOrder, async () => {
     const servers = await statusOf(folder);
     expect(servers.map(({ node }) => node)).toEqual(['n1', 'n2', 'n3']);
     expect(servers.filter(({ role }) => role === 'leader')).toHaveLength(1);
@@ -117,34 +119,30 @@ describe.runIf(isThorough).concurrent('a demo cluster started with `--keep`', ()
     });
   });
 
-  it.sequential('refuses to start a second `--keep` cluster', { timeout: TIMEOUT_MS }, async () => {
+  it('refuses to start a second `--keep` cluster', inOrder, async () => {
     const stderr = `a cluster stays already, that of process ${cluster.child.pid}; use it, or end it by npm run demo -- stop\n`;
     expect(await demo(folder, '--keep', '--ops', '10')).toEqual({ code: 2, stdout: '', stderr });
   });
 
-  it.sequential('makes its files accessible only to the current user', () => {
+  it('makes its files accessible only to the current user', inOrder, () => {
     const path = stateDirIn(folder);
     expect(statSync(path).mode & 0o777).toBe(0o700);
     expect(statSync(join(path, 'cluster.json')).mode & 0o777).toBe(0o600);
   });
 
-  it.sequential(
-    'keeps serving when the leader is killed, and restarts that server',
-    { timeout: TIMEOUT_MS },
-    async () => {
-      const leader = (await statusOf(folder)).find(({ role }) => role === 'leader')!;
-      const back = cluster.waitForStderr(`${leader.node} is back, as process`);
-      process.kill(leader.pid, 'SIGKILL');
-      expect(await demo(folder, 'put', 'after', '1')).toMatchObject({ code: 0, stderr: '' });
-      expect(await demo(folder, 'get', 'after')).toMatchObject({ code: 0, stdout: '1\n' });
-      await back;
-      const again = (await statusOf(folder)).find(({ node }) => node === leader.node)!;
-      expect(again).toMatchObject({ address: leader.address, role: expect.any(String) });
-      expect(again.pid).not.toBe(leader.pid);
-    },
-  );
+  it('keeps serving when the leader is killed, and restarts that server', inOrder, async () => {
+    const leader = (await statusOf(folder)).find(({ role }) => role === 'leader')!;
+    const back = cluster.waitForStderr(`${leader.node} is back, as process`);
+    process.kill(leader.pid, 'SIGKILL');
+    expect(await demo(folder, 'put', 'after', '1')).toMatchObject({ code: 0, stderr: '' });
+    expect(await demo(folder, 'get', 'after')).toMatchObject({ code: 0, stdout: '1\n' });
+    await back;
+    const again = (await statusOf(folder)).find(({ node }) => node === leader.node)!;
+    expect(again).toMatchObject({ address: leader.address, role: expect.any(String) });
+    expect(again.pid).not.toBe(leader.pid);
+  });
 
-  it.sequential('`stop` ends all servers and removes all files', { timeout: TIMEOUT_MS }, async () => {
+  it('`stop` ends all servers and removes all files', inOrder, async () => {
     const servers = await statusOf(folder);
     expect(await demo(folder, 'stop')).toEqual({ code: 0, stdout: 'the cluster has ended\n', stderr: '' });
     expect(readdirSync(folder)).toEqual([]);

@@ -78,7 +78,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     if (name === 'pg')
       first.mockRejectedValue(missingPackageError('postgres', 'it', new Error("Cannot find package 'postgres'")));
     await expectAllParts(`${url}?prefix=by_${name}`);
-    await expect.poll(connections).toBe(0);
+    await expect.poll(() => connections()).toBe(0);
   });
 
   it.each(['connectpostgres', 'sqlstore'])('shares locks with a store created by %s', async (name) => {

@@ -1,4 +1,4 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hasSlowAsyncStorage } from '../../../src/base/core/system.js';
 import { sleepInBackground } from '../../../src/base/waiting/index.js';
@@ -359,7 +359,9 @@ describe('a leader', () => {
     const { clock, store, closed } = setup();
     const flush = vi.fn(() => later(clock, 2000));
     void new Election(store, 'a').run(() => {
-      clock.after(1000, () => void new Mutex(store, 'b').run(flush));
+      // The platform's timers keep the async context, but those of a virtual clock do not.
+      const lock = AsyncResource.bind(() => void new Mutex(store, 'b').run(flush));
+      clock.after(1000, lock);
       return later(clock, 1500);
     });
     await clock.run(1);

@@ -9,5 +9,5 @@ function endWithParent(): void {
 
 process.on('SIGINT', () => {}); // Ctrl-C reaches the whole process group; let the parent stop this worker
 process.once('message', (run: ExploreRun) => {
-  process.send!(exploreRun(run, endWithParent), () => process.disconnect());
+  process.send!(exploreRun(run, endWithParent), () => process.disconnect!());
 });

@@ -17,7 +17,7 @@ export async function startListener(host = '127.0.0.1', allowHalfOpen = true) {
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   const address = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
-  return { server, port, address, next: async () => (await accepted.next()).value[0] as Socket };
+  return { server, port, address, next: async () => (await accepted.next()).value![0] as Socket };
 }
 
 export function dial(port: number, host = '127.0.0.1', localAddress = host): Socket {

@@ -39,7 +39,7 @@ export class PacketSocket {
       },
       badLength: () => listener.badLength(this),
     });
-    socket.on('data', (chunk) => this.#parser.push(chunk));
+    socket.on('data', (chunk: Buffer) => this.#parser.push(chunk));
     socket.on('end', () => this.end());
     socket.on('timeout', () => (this.#canSend && !socket.connecting ? this.end() : this.destroy()));
     socket.on('error', () => {}); // `close` follows

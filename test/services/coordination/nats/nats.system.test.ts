@@ -43,7 +43,8 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
     await store.put('settings/limit', '5');
     await store.put('settings/old', '', { session: await store.openSession({ ttlMs: 20_000 }) });
     await store.delete('settings/old');
-    const kv = await new Kvm(connection).open(bucket);
+    // `@nats-io/kv` has its own, older copy of the connection's type.
+    const kv = await new Kvm(connection as never).open(bucket);
     expect((await kv.get('settings.limit'))?.string()).toBe('5');
     await until(async () => (await kv.status()).values === 1);
     await connection.close();

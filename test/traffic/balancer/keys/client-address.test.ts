@@ -85,11 +85,11 @@ describe('X-Forwarded-For', () => {
   });
 
   it.each(['unknown', '_hidden', '', '203.0.113', '203.0.113.09', '[203.0.113.9]', '2001:db8::9]', '203.0.113.9:', '203.0.113.9:123456', 'fe80::1%eth0', '"203.0.113.9"', 'for=203.0.113.9', '\0']) // prettier-ignore
-  ('stops at the invalid element %j, and returns the last known hop', (element) => {
-    expect(forwardedFor(`203.0.113.9, ${element}`)).toBe(PROXY);
-    expect(forwardedFor(`203.0.113.9, ${element}, 10.7.7.7`)).toBe('10.7.7.7');
-    expect(forwardedFor(`203.0.113.9,${element},10.7.7.7,10.8.8.8`)).toBe('10.7.7.7');
-  });
+    ('stops at the invalid element %j, and returns the last known hop', (element) => {
+      expect(forwardedFor(`203.0.113.9, ${element}`)).toBe(PROXY);
+      expect(forwardedFor(`203.0.113.9, ${element}, 10.7.7.7`)).toBe('10.7.7.7');
+      expect(forwardedFor(`203.0.113.9,${element},10.7.7.7,10.8.8.8`)).toBe('10.7.7.7');
+    });
 });
 
 describe('Forwarded', () => {
@@ -122,10 +122,10 @@ describe('Forwarded', () => {
   });
 
   it.each(['for=unknown', 'for=_hidden', 'for="_SEVKISEK"', 'for="unknown:1234"', 'by=10.0.0.1', 'proto=http', '', 'for=', 'for=""', 'for', '=', 'for=203.0.113.9;for=203.0.113.9', 'for="[203.0.113.9]"', 'for = 203.0.113.9', 'for="203.0.113.9', '203.0.113.9"', 'for=203.0.113.9"', 'for="203.0.113.9\\"', 'for=203.0.113.9 proto=http', "for='203.0.113.9'", '203.0.113.9', `for=203.0.113.9;x=${'y'.repeat(5000)}`]) // prettier-ignore
-  ('stops at the invalid element %s, and returns the last known hop', (element) => {
-    expect(forwarded(`for=6.6.6.6, ${element}`)).toBe(PROXY);
-    expect(forwarded(`for=6.6.6.6, ${element}, for=10.7.7.7`)).toBe('10.7.7.7');
-  });
+    ('stops at the invalid element %s, and returns the last known hop', (element) => {
+      expect(forwarded(`for=6.6.6.6, ${element}`)).toBe(PROXY);
+      expect(forwarded(`for=6.6.6.6, ${element}, for=10.7.7.7`)).toBe('10.7.7.7');
+    });
 });
 
 describe.each([

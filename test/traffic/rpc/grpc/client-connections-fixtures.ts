@@ -1,6 +1,7 @@
 import { rawFrame } from './client-scene.js';
 
-export const [HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY] = [1, 3, 4, 6, 7];
+export const [HEADERS, RST_STREAM, SETTINGS, PING] = [1, 3, 4, 6];
+const GOAWAY = 7;
 
 export const words = (...values: number[]): Buffer => Buffer.from(Uint32Array.from(values).buffer).swap32();
 
