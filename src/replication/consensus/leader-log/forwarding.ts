@@ -191,6 +191,7 @@ let overloadedPrototype: object | undefined;
  */
 function leaderOverloadedPrototype(): object {
   const extend = (parent: object, constructor: unknown): object =>
+    // eslint-disable-next-line @typescript-eslint/no-base-to-string -- a property descriptor, not the constructor itself
     Object.create(parent, { constructor: { value: constructor }, ofQuorate: {} }) as object;
   return (overloadedPrototype ??= extend(extend(RequestError.prototype, OverloadedError), RequestError));
 }

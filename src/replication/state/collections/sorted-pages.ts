@@ -200,7 +200,7 @@ export function entriesOf<K extends StateKey, V>(
   range: Range<K> = {},
   skips?: (page: Page<K, V>) => boolean,
 ): Generator<[K, V], void, undefined> {
-  return entriesIn(pages, intervalOf(range as Range<StateKey>), range.reverse ?? false, skips);
+  return entriesIn(pages, intervalOf(range), range.reverse ?? false, skips);
 }
 
 function* entriesIn<K extends StateKey, V>(

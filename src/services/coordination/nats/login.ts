@@ -46,7 +46,7 @@ function createAuthenticator(
 ): Transport.Authenticator {
   try {
     const signer = parseSecret((isBytes(secret) ? decoder.decode(secret) : secret).trim());
-    signer('a trial');
+    void signer('a trial'); // the client's own authenticators are synchronous
     return signer;
   } catch {
     throw new InvalidOptionError(option, 'something else', expectedFormat);
