@@ -325,7 +325,7 @@ export const ACCEPTED: readonly Accepted[] = [
       ...['[]', '["once"]'].map((handlers) => ({
         file: 'e2e/process/shutdown.system.test.ts',
         name: `stopOnSignals terminates immediately on a second signal, with the handlers ${handlers}`,
-        failsWith: 'STACK_TRACE_ERROR',
+        failsWith: 'Test timed out',
       })),
     ],
   },
@@ -350,7 +350,7 @@ export const ACCEPTED: readonly Accepted[] = [
       {
         file: 'tools/inspect/kinds.test.ts',
         name: 'records a node failure as an event without swallowing the uncaught error',
-        failsWith: 'STACK_TRACE_ERROR',
+        failsWith: 'Test timed out',
       },
     ],
   },
@@ -358,9 +358,9 @@ export const ACCEPTED: readonly Accepted[] = [
     reason: 'internal or wording',
     change: 'The private `warnOfJsonLoss` is now a part of `encodeJson`.',
     tests: [
-      ['Set{ 1 }', 1],
-      ['Map{ 1 => 2 }', 1],
-      ['Set{}', 0],
+      ['Set { 1 }', 1],
+      ['Map { 1 => 2 }', 1],
+      ['Set {}', 0],
       ['{}', 0],
     ].map(([part, count]) => ({
       file: 'base/core/json-loss.test.ts',
@@ -387,7 +387,7 @@ export const ACCEPTED: readonly Accepted[] = [
     tests: [
       {
         file: 'traffic/health/outlier-detector.test.ts',
-        name: "OutlierDetector: success rate with [ +0, +0, +0, +0, 1 ] failures per 100 requests, ejects [ 'n4' ]: '0.998 - 1.9 * 0.004 = 0.9904, and 0.9…'",
+        name: "OutlierDetector: success rate with [ 0, 0, 0, 0, 1 ] failures per 100 requests, ejects [ 'n4' ]: 0.998 - 1.9 * 0.004 = 0.9904, and 0.99 …",
         failsWith: "expected [] to deeply equal [ 'n4' ]",
       },
     ],
