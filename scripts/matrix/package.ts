@@ -29,7 +29,8 @@ export async function makeProject(checkout: string, project: string, children: P
   };
   const installed = join(project, 'node_modules/quorate');
   mkdirSync(installed, { recursive: true });
-  await runTool(checkout, 'npm', 'run', '--silent', 'build:code');
+  // Includes the declarations: some tests need them, and an older Node.js cannot build them.
+  await runTool(checkout, 'npm', 'run', '--silent', 'build');
   await runTool(checkout, 'npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', project);
   const tarball = readdirSync(project).find((file) => file.endsWith('.tgz'))!;
   // Deno resolves only the dependencies in the manifest.
