@@ -1,4 +1,0 @@
-// Each name that this release added is there at run time.
-import { requireEntries } from '../../../program-support/entries.js';
-
-await requireEntries(new URL('entries.txt', import.meta.url));
