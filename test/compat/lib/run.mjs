@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { CHECKOUT } from './environment.mjs';
 
-/** Two checks per core, since they mostly wait. test/e2e/process/free-ports.ts has port ranges for eight. */
-const LANES = Math.min(8, 2 * availableParallelism());
+/** Two checks per core, since they mostly wait. test/e2e/process/free-ports.ts has eight ranges, and this process uses one. */
+const LANES = Math.min(7, 2 * availableParallelism());
 const LONGEST_MS = 900_000;
 
 const running = new Set();
@@ -15,7 +15,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
 /** Runs Node.js and resolves with its output. Rejects with the output if the exit code is not 0. */
 async function runNode(lane, args) {
   // Node.js reads extra certificates at each start, and no check needs them.
-  const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined, VITEST_POOL_ID: `${lane}` };
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined, VITEST_POOL_ID: `${lane + 1}` };
   const child = spawn(process.execPath, args, { cwd: CHECKOUT, env, timeout: LONGEST_MS, killSignal: 'SIGKILL' });
   running.add(child);
   let said = '';
