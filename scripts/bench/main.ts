@@ -71,7 +71,7 @@ function parseArguments(): { suite: string; flags: Flags } {
     .option('--only <text...>', 'only the cases whose name contains one of these texts')
     .option(
       '--against <builds...>',
-      `same, the commit of a release, or the folder of a built package (default: ${DEFAULT_BUILDS.join(' ')})`,
+      `same, the last release's version, or the folder of a built package (default: ${DEFAULT_BUILDS.join(' ')})`,
       addBuild,
     )
     .option('--no-against', 'measure no other build of quorate')
@@ -88,7 +88,7 @@ function parseArguments(): { suite: string; flags: Flags } {
 
 function addBuild(name: string, names: readonly string[] = []): string[] {
   if (isBuildName(name)) return [...names, name];
-  throw new InvalidArgumentError('It must be "same", the commit of a release, or a folder with a dist folder.');
+  throw new InvalidArgumentError(`It must be ${DEFAULT_BUILDS.join(', ')}, or a folder with a dist folder.`);
 }
 
 function atLeast(min: number): (text: string) => number {

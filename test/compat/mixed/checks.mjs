@@ -4,7 +4,7 @@ import { partsOf } from '../data/archives.mjs';
 import { openPart, writePart } from '../data/run-part.mjs';
 import { IS_THOROUGH } from '../lib/environment.mjs';
 
-const SCENARIOS = ['restarts', 'logs', 'app', 'servers', 'services', 'state', 'ids', 'sessions'];
+const SCENARIOS = ['restarts', 'logs', 'app', 'servers', 'services', 'state', 'ids', 'sessions', 'transactions'];
 /** `app` runs the clients of these three on one log. */
 const THOROUGH_SCENARIOS = ['store', 'jobs', 'streams'];
 

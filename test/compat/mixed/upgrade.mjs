@@ -1,29 +1,26 @@
-// A rolling upgrade of three servers, under load from a client of each version. Their programs are in `mixed/`.
+// A rolling upgrade of three servers, under load from a client of each version. Their programs are in `programs/`.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { copyFor, IS_THOROUGH, temporaryFolder, versionIn, exitWithUsageError } from './environment.mjs';
-import { freeAddresses } from './ports.mjs';
-import { Program, sleep, until } from './processes.mjs';
+import { copyFor, IS_THOROUGH, temporaryFolder, exitWithUsageError } from '../lib/environment.mjs';
+import { freeAddresses } from '../lib/ports.mjs';
+import { Program, sleep, until } from '../lib/processes.mjs';
 
 export const IDS = ['a', 'b', 'c'];
 export const VERSIONS = ['old', 'new'];
 
-/**
- * How long all servers run the new version before one is rolled back. A replicated state written by 8ede0d96 changes
- * its format within five seconds.
- */
+/** How long all servers run the new version before one is rolled back, so that they could adopt a newer format. */
 const WAIT_MS = IS_THOROUGH ? 35_000 : 7000;
 
-/** The clients write a snapshot's worth of entries in this many rounds: see `SHORT_LOG` in `mixed/member.js`. */
+/** The clients write a snapshot's worth of entries in this many rounds: see `SHORT_LOG` in `programs/member.js`. */
 const ROUNDS_PER_SNAPSHOT = 8;
 
 /**
- * The main function of `mixed-KIND.mjs OLD NEW`, where OLD and NEW are the install folders of the two versions. Exit
+ * The main function of `scenarios/KIND.mjs OLD NEW`, where OLD and NEW are the projects of the two versions. Exit
  * codes: 0 the scenario resolved with a summary; 1 it threw; 2 usage error.
  */
 export async function runUpgrade(kind, scenario) {
   const [old, next] = process.argv.slice(2);
-  if (next === undefined) exitWithUsageError(`usage: node mixed-${kind}.mjs OLD NEW`);
+  if (next === undefined) exitWithUsageError(`usage: node ${kind}.mjs OLD NEW`);
   const cluster = new Cluster(kind, old, next);
   try {
     const summary = await scenario(cluster);
@@ -54,8 +51,7 @@ class Cluster {
 
   constructor(kind, old, next) {
     this.#kind = kind;
-    this.#programFolders = { old: copyFor(old, 'mixed'), new: copyFor(next, 'mixed') };
-    this.oldVersion = versionIn(old);
+    this.#programFolders = { old: copyFor(old, 'mixed/programs'), new: copyFor(next, 'mixed/programs') };
   }
 
   /**
@@ -77,7 +73,7 @@ class Cluster {
     await this.work(2);
   }
 
-  /** Starts a program from `mixed/`, and resolves once it is ready. */
+  /** Starts a program from `programs/`, and resolves once it is ready. */
   async run(name, id, version, options) {
     const settings = { ...this.#settings, ...options, id, directory: join(this.#directory, id) };
     const program = new Program(version, join(this.#programFolders[version], `${name}.js`), settings);
@@ -116,7 +112,7 @@ class Cluster {
   }
 
   /** Stops a server, waits until it needs a snapshot to catch up, and restarts it on `version`. */
-  async replace(id, version, options) {
+  async replace(id, version) {
     process.stdout.write(`${id} gets the ${version} version\n`);
     await this.beforeStop(id);
     await this.requireUnderstood(id);
@@ -124,7 +120,7 @@ class Cluster {
     this.servers.delete(id);
     assert.equal(await former.stop(), 0, `${id} did not stop as it should: ${former.said}`);
     await this.work(ROUNDS_PER_SNAPSHOT);
-    await this.#open(id, version, options);
+    await this.#open(id, version);
     for (const log of this.#settings.logs) {
       const { commitIndex } = await this.#status(await this.leader(log), log);
       await until(`${id} catches up in ${log}`, async () => (await this.#status(id, log)).appliedIndex >= commitIndex);
@@ -204,8 +200,8 @@ class Cluster {
     return lines.join('\n');
   }
 
-  async #open(id, version, options) {
-    this.servers.set(id, await this.run(`${this.#kind}-server`, id, version, options));
+  async #open(id, version) {
+    this.servers.set(id, await this.run(`${this.#kind}-server`, id, version));
   }
 
   #status(id, log) {

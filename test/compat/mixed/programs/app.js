@@ -1,4 +1,4 @@
-// The app that all workloads of a client share, if the check gives a URL. Releases before 0.3.0 have no apps.
+// The app that all workloads of a client share, if the check gives a URL.
 import { settings } from './ipc.js';
 
 export const app = settings.url && (await (await import('./shop.js')).openShop());

@@ -7,7 +7,7 @@ import { MEMBER, serve } from './member.js';
 
 const { url, aheadMs = 0 } = settings;
 const clock = { ...systemClock, wall: () => Date.now() + aheadMs };
-// Snapshots are taken only on request: one that 0.4.0 takes by itself would drop the given ids from its log.
+// Snapshots are taken only on request, so that the scenario decides which ids are in a snapshot and which in the log.
 const options = { ...MEMBER, snapshotEveryEntries: 0, clock, timeoutMs };
 const streams = await (url ? connectRedisStreams({ url }) : openStreams(options));
 const stream = streams.stream('sales', { versioned: true });

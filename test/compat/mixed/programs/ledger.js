@@ -1,11 +1,6 @@
 // The replicated state of scenarios/state.mjs. `note` writes to every collection, and stores the context's time, id and
 // random number.
-import * as state from 'quorate/state';
-import { settings } from './ipc.js';
-
-const { counter, defineState, map, orderedMap, queue, schedule } = state;
-/** Tuples as keys, expiry and schedules need a log of updates, which 0.1.0 lacks. */
-const { hasUpdates } = settings;
+import { counter, defineState, map, orderedMap, queue, schedule } from 'quorate/state';
 
 export const ledger = defineState(
   {
@@ -15,7 +10,7 @@ export const ledger = defineState(
     total: counter(),
     held: map(),
     reminded: counter(),
-    ...(hasUpdates && { timers: schedule() }),
+    timers: schedule(),
   },
   {
     note({ times, drawn, recent, total, held, timers, context }, id) {
@@ -23,10 +18,8 @@ export const ledger = defineState(
       drawn.set(context.index, [context.time, context.id, context.random()]);
       recent.push(id);
       if (recent.size > 10) recent.shift();
-      if (hasUpdates) {
-        held.set([id, context.index], true, { ttlMs: 2000 });
-        timers.add('remind', [], { delayMs: 2000 });
-      }
+      held.set([id, context.index], true, { ttlMs: 2000 });
+      timers.add('remind', [], { delayMs: 2000 });
       return total.add();
     },
     remind: ({ reminded }) => reminded.add(),

@@ -1,11 +1,14 @@
 // One server of scenarios/logs.mjs: a member of a log of each protocol, all on one transport and one journal.
+import { connectStore } from 'quorate/coordination/node';
 import { systemClock as clock } from 'quorate/core';
 import { openRequests } from 'quorate/host';
 import { withSessions } from 'quorate/host/sessions';
 import { MultiPaxosNode } from 'quorate/paxos';
+import { PrimaryBackupNode } from 'quorate/primary-backup';
 import { RaftNode } from 'quorate/raft';
 import { openFileJournal } from 'quorate/storage/file';
 import { openTcpTransport } from 'quorate/transport/tcp';
+import { ZabNode } from 'quorate/zab';
 import { serve, SHORT_LOG } from './member.js';
 import { settings } from './ipc.js';
 
@@ -29,14 +32,11 @@ class Applied {
 }
 
 const LIKE_RAFT = { forwardProposals: true, snapshotChunkBytes: 4096 };
-// Older releases lack Zab and primary-backup, so those are imported lazily.
 const OPEN = {
   'multi-paxos': (options) => MultiPaxosNode.open(options),
   raft: (options) => RaftNode.open({ ...options, ...LIKE_RAFT }),
-  zab: async (options) => (await import('quorate/zab')).ZabNode.open({ ...options, ...LIKE_RAFT }),
+  zab: (options) => ZabNode.open({ ...options, ...LIKE_RAFT }),
   async 'primary-backup'(options) {
-    const { PrimaryBackupNode } = await import('quorate/primary-backup');
-    const { connectStore } = await import('quorate/coordination/node');
     const store = await connectStore({ members: storeMembers });
     // With minInSync there is always a successor, even when a busy machine makes the backups lag.
     return PrimaryBackupNode.open({ ...options, ...LIKE_RAFT, store, key: 'primary', minInSync: 2 });

@@ -10,7 +10,7 @@ export const SHORT_LOG = { snapshotEveryEntries: 15, trailingEntries: 2, maxTrai
 export const MEMBER = { id, members, directory, secret, ...SHORT_LOG, snapshotChunkBytes: 4096 };
 
 /**
- * Serves the IPC requests of `lib/upgrade.mjs`, plus the handlers in `questions`.
+ * Serves the IPC requests of `upgrade.mjs`, plus the handlers in `questions`.
  * @param nodes - the nodes, by log name
  */
 export function serve({ nodes, transport, stop, questions }) {
@@ -30,9 +30,7 @@ export function serve({ nodes, transport, stop, questions }) {
       const { role, leader, appliedIndex, commitIndex, malformed } = nodes[log].status();
       return { role, leader, appliedIndex, commitIndex, malformed, installed: installed[log] };
     },
-    // The store of e01c831 does not expose its transport.
-    refused: () =>
-      Object.keys(transport?.status().refused ?? {}).filter((reason) => /malformed|version|bad/.test(reason)),
+    refused: () => Object.keys(transport.status().refused).filter((reason) => /malformed|version|bad/.test(reason)),
     handOver: (log, to) => nodes[log].transferLeadership(to).catch(() => {}), // the check retries
   });
 }

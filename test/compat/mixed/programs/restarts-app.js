@@ -9,7 +9,7 @@ import { saga } from 'quorate/transaction';
 import { until } from '../../lib/processes.mjs';
 import { answer, settings, timeoutMs } from './ipc.js';
 
-const { url, id, directory, trace, canContinueAsNew, canSelect } = settings;
+const { url, id, directory, trace } = settings;
 const HOUR_MS = 3_600_000;
 const LEASE_MS = 5000;
 const ITEMS_PER_ROUND = 5;
@@ -26,8 +26,7 @@ const booking = saga('booking', async (step, round) => {
   const { value } = await step.select({ events: ['paid', 'withdrawn'], untilAgeMs: HOUR_MS });
   return [round, value, ...(await step.closeInbox())];
 });
-const supported = [order, ...(canContinueAsNew ? [subscription] : []), ...(canSelect ? [booking] : [])];
-const sagas = url.startsWith('redis:') ? [] : supported;
+const sagas = url.startsWith('redis:') ? [] : [order, subscription, booking];
 const app = await openApp(url, {
   timeoutMs,
   ...(sagas.length > 0 && { sagas, coordinator: { leaseMs: LEASE_MS } }),

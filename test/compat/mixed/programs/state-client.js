@@ -4,7 +4,7 @@ import { connect } from 'quorate/state/node';
 import { ledger } from './ledger.js';
 import { settings, timeoutMs } from './ipc.js';
 
-const { id, members, secret, hasUpdates } = settings;
+const { id, members, secret } = settings;
 const client = await connect({ members, secret, state: ledger, callTimeoutMs: timeoutMs });
 const answers = {};
 let watched = 0;
@@ -23,5 +23,5 @@ async function watch() {
   }
 }
 
-if (hasUpdates) void watch();
+void watch();
 export const questions = { answers: () => answers, watched: () => watched };

@@ -1,18 +1,14 @@
-// Repeats records after more than two minutes, on members and Redis clients of a release and the new version. Version
-// 0.4.0 stores such a late repeat, and later versions drop it.
+// Repeats stream records after more than two minutes, on members and Redis clients of both versions. Each must drop them.
 import assert from 'node:assert/strict';
 import { Redis } from 'ioredis';
-import { isAtLeast } from '../../lib/environment.mjs';
 import { startServer } from '../../lib/servers.mjs';
 import { IDS, runUpgrade, VERSIONS } from '../upgrade.mjs';
 
 const HOUR = 3_600_000;
 const WEEK = 168 * HOUR;
-const dropsLateRepeats = (cluster) => isAtLeast(cluster.oldVersion, '1.0.0');
 const idsOf = (records) => records.map(({ id }) => id).join('');
 
 async function checkMembers(cluster) {
-  const oldDrops = dropsLateRepeats(cluster);
   let aheadMs = 0;
   /** Kills all members, and starts them an hour later with these versions. */
   async function restart(...versions) {
@@ -37,7 +33,7 @@ async function checkMembers(cluster) {
   await restart('new', 'old', 'old');
   await cluster.lead('old');
   await ask('a', 'append', 'abc');
-  assert.equal(await ask('a', 'deduplicationWindowMs'), oldDrops ? WEEK : 120_000, 'the window under an old leader');
+  assert.equal(await ask('a', 'deduplicationWindowMs'), WEEK, 'the window under an old leader');
   await requireRecords('oabc');
   await cluster.askServers('snapshot');
 
@@ -50,16 +46,14 @@ async function checkMembers(cluster) {
   );
   assert.ok((await ask('a', 'deduplicationWindowMs')) > HOUR);
   await cluster.lead('old');
-  assert.equal(await ask('a', 'append', 'c'), oldDrops ? 0 : 1, 'a late repeat under an old leader');
-  const stored = oldDrops ? 'oabcd' : 'oabcdc';
-  await requireRecords(stored);
+  assert.equal(await ask('a', 'append', 'c'), 0, 'a late repeat under an old leader');
+  await requireRecords('oabcd');
 
   // The member `a` rolls back onto a snapshot with given ids, and a log with filtered appends.
   await restart('old', 'new', 'new');
   await cluster.lead('new');
   assert.equal(await ask('b', 'append', 'de'), 1, 'an upgraded member finds given ids in its log');
-  await requireRecords(`${stored}e`);
-  if (!oldDrops) return;
+  await requireRecords('oabcde');
   await cluster.lead('old');
   assert.equal(await ask('b', 'append', 'oabcd'), 0, 'a member that was rolled back still knows the given ids');
 }
@@ -76,8 +70,7 @@ async function checkRedis(cluster) {
   // This is what the script does after two to four minutes.
   assert.ok(await new Redis(url).del('quorate:stream:sales:ids:0', 'quorate:stream:sales:ids:1'));
   assert.deepEqual([await old.ask('append', 'd'), await next.ask('append', 'abe')], [1, 1]);
-  if (dropsLateRepeats(cluster))
-    assert.deepEqual([await old.ask('append', 'ab'), await next.ask('append', 'c')], [0, 0], "each other's ids");
+  assert.deepEqual([await old.ask('append', 'ab'), await next.ask('append', 'c')], [0, 0], "each other's ids");
   assert.deepEqual(await old.ask('records'), await next.ask('records'));
   assert.equal(idsOf(await old.ask('records')), 'abcde');
   await old.ask('delete');

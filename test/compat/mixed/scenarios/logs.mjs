@@ -6,12 +6,9 @@ import { until } from '../../lib/processes.mjs';
 import { IDS, runUpgrade } from '../upgrade.mjs';
 
 await runUpgrade('logs', async (cluster) => {
-  const logs = ['multi-paxos', 'raft']; // Multi-Paxos first: a change of its leader disturbs the others
+  const logs = ['multi-paxos', 'raft', 'zab', 'primary-backup']; // Multi-Paxos first: a change of its leader disturbs the others
   const storeMembers = await freeAddresses('store');
-  if (cluster.oldVersion !== '0.1.0') {
-    logs.push('zab', 'primary-backup');
-    await cluster.run('logs-store', 'store', 'old', { members: storeMembers });
-  }
+  await cluster.run('logs-store', 'store', 'old', { members: storeMembers });
   cluster.whileLeading = async ({ version }, log) => {
     const change = async () => (await cluster.lead(version, log)).ask('changeMembers', log).catch(() => null);
     assert.deepEqual(await until(`the members of ${log} change`, change), IDS);

@@ -1,10 +1,10 @@
 // Upgrades the three processes of an app one at a time and rolls them back, on every engine. Every second stop is a
 // kill. Before it stops, a process leaves work unfinished, which is completed once all three have been replaced.
-//   node mixed-restarts.mjs OLD NEW [ENGINE ...]
+//   node restarts.mjs OLD NEW [ENGINE ...]
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isAtLeast, temporaryFolder } from '../../lib/environment.mjs';
+import { temporaryFolder } from '../../lib/environment.mjs';
 import { freeAddresses } from '../../lib/ports.mjs';
 import { until } from '../../lib/processes.mjs';
 import { startServer } from '../../lib/servers.mjs';
@@ -44,12 +44,7 @@ async function verifyTrace(trace, added) {
 
 async function restartAll(cluster, engine) {
   const trace = join(temporaryFolder(), 'trace');
-  const settings = {
-    url: await urlOf(engine),
-    trace,
-    canContinueAsNew: isAtLeast(cluster.oldVersion, '0.4.0'),
-    canSelect: isAtLeast(cluster.oldVersion, '1.0.0'),
-  };
+  const settings = { url: await urlOf(engine), trace };
   const processes = {};
   const start = async (id, version) => (processes[id] = await cluster.run('restarts-app', id, version, settings));
   await Promise.all(IDS.map((id) => start(id, 'old')));

@@ -1,9 +1,8 @@
-// Tests that two versions interoperate over loopback sockets, in both roles: RPC, gossip, CRDTs, atomic commitment, a
-// shared cache, causal broadcast, registers, the cookie of a proxy, and an agent that takes over the programs of
-// another. From 0.2.0 on also gRPC and shards, from 0.4.0 on exact services, stored idempotency keys and the replies
-// and patches of registers, and from 1.0.0 on the outcomes of commits.
-//   node mixed-services.mjs OLD NEW [CHECK ...]
-// OLD and NEW: folders in which the two versions are installed. Exit codes: 0 success; 1 a check failed; 2 usage error.
+// Tests that two versions interoperate over loopback sockets, in both roles: RPC, gRPC, idempotency keys, gossip, CRDTs,
+// atomic commitment, a shared cache, causal broadcast, registers, the cookie of a proxy, shards, and an agent that takes
+// over the programs of another.
+//   node services.mjs OLD NEW [CHECK ...]
+// OLD and NEW: projects in which the two versions are installed. Exit codes: 0 success; 1 a check failed; 2 usage error.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,16 +10,13 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
-import { copyFor, isAtLeast, temporaryFolder, versionIn, exitWithUsageError } from '../../lib/environment.mjs';
+import { copyFor, temporaryFolder, exitWithUsageError } from '../../lib/environment.mjs';
 import { freeAddresses } from '../../lib/ports.mjs';
 import { sleep, until } from '../../lib/processes.mjs';
 
 const [oldFolder, newFolder, ...names] = process.argv.slice(2);
-if (newFolder === undefined) exitWithUsageError('usage: node mixed-services.mjs OLD NEW [CHECK ...]');
-const isFirstVersion = versionIn(oldFolder) === '0.1.0';
-const isOldAtLeast = (version) => isAtLeast(versionIn(oldFolder), version);
-const load = (folder) =>
-  import(pathToFileURL(join(copyFor(folder, 'mixed'), isFirstVersion ? 'version.js' : 'version-0.2.js')));
+if (newFolder === undefined) exitWithUsageError('usage: node services.mjs OLD NEW [CHECK ...]');
+const load = (folder) => import(pathToFileURL(join(copyFor(folder, 'mixed/programs'), 'modules.js')));
 const old = await load(oldFolder);
 const next = await load(newFolder);
 
@@ -98,10 +94,8 @@ const CHECKS = {
       json: other.rpcHttp.httpClient({ fetch: api.fetch }),
       msgpack: other.rpcHttp.httpClient({ fetch: api.fetch, type: 'application/msgpack' }),
     };
-    if (!isFirstVersion) {
-      const { address } = own(await one.grpc.openGrpcServer(server, { listen }));
-      clients.grpc = own(other.grpc.grpcClient({ servers: [address] }));
-    }
+    const { address } = own(await one.grpc.openGrpcServer(server, { listen }));
+    clients.grpc = own(other.grpc.grpcClient({ servers: [address] }));
     for (const [name, client] of Object.entries(clients)) {
       const calls = client.service(serviceOf(other));
       const value = ['json', 'grpc'].includes(name) ? JSON.parse(plain(VALUE)) : VALUE;
@@ -130,50 +124,32 @@ const CHECKS = {
     }
   },
 
-  async exact(one, other) {
-    const user = z.object({ name: z.string() }).nullish();
-    const usersOf = ({ rpc }) =>
-      rpc.defineService('users', { echo: rpc.method({ input: rpc.type(), output: user }) }, { exact: true });
-    const services = [one.rpc.implement(usersOf(one), { echo: (input) => input })];
+  async parsedOutputs(one, other) {
+    const outputs = {
+      user: z.object({ name: z.string() }).nullish(),
+      date: z.coerce.date(),
+      euros: z.number().transform((cents) => cents / 100),
+    };
+    const shopOf = ({ rpc: { defineService, method, type } }) => {
+      const methods = Object.entries(outputs).map(([name, output]) => [name, method({ input: type(), output })]);
+      return defineService('shop', Object.fromEntries(methods), { parseOutput: 'server' });
+    };
+    const echo = (input) => input;
+    const services = [one.rpc.implement(shopOf(one), { user: echo, date: echo, euros: echo })];
     const server = own(one.rpc.rpcServer({ services, onError() {} }));
     const [a, b] = await pair(one, other);
     server.listen(a);
     const servers = [await serve(one.httpNode.fetchListener(one.rpcHttp.httpHandler(server)))];
-    const clients = [
+    for (const client of [
       own(other.rpc.rpcClient({ transport: b, servers: ['a'] })),
       other.rpcHttp.httpClient({ fetch: own(other.http.balancedFetch({ servers })).fetch }),
-    ];
-    for (const client of clients) {
-      const echo = (input) => client.service(usersOf(other)).echo(input, { timeoutMs });
-      assert.deepEqual(await echo({ name: 'ann', password: 'secret' }), { name: 'ann' });
-      assert.deepEqual([await echo(undefined), await echo(null)], [undefined, null]);
-      await assert.rejects(echo({ name: 7 }), { code: 'internal' });
-    }
-  },
-
-  async parsedOutputs(one, other) {
-    const outputs = { date: z.coerce.date(), euros: z.number().transform((cents) => cents / 100) };
-    const modes = [{ exact: true }, { exact: false }, ...(isOldAtLeast('1.0.0') ? [{ parseOutput: 'server' }] : [])];
-    for (const oldMode of modes) {
-      const shopOf = (version) => {
-        const { defineService, method } = version.rpc;
-        const methods = { date: method({ output: outputs.date }), euros: method({ output: outputs.euros }) };
-        return defineService('shop', methods, version === next ? { parseOutput: 'server' } : oldMode);
-      };
-      const services = [one.rpc.implement(shopOf(one), { date: () => 5, euros: () => 250 })];
-      const server = own(one.rpc.rpcServer({ services, log() {} }));
-      const [a, b] = await pair(one, other);
-      server.listen(a);
-      const servers = [await serve(one.httpNode.fetchListener(one.rpcHttp.httpHandler(server)))];
-      for (const client of [
-        own(other.rpc.rpcClient({ transport: b, servers: ['a'] })),
-        other.rpcHttp.httpClient({ fetch: own(other.http.balancedFetch({ servers })).fetch }),
-      ]) {
-        const call = (name) => client.service(shopOf(other))[name](undefined, { timeoutMs });
-        assert.deepEqual(await call('date'), new Date(5));
-        const wouldParseTwice = one === next && oldMode.parseOutput === undefined;
-        assert.equal(await call('euros').catch(({ code }) => code), wouldParseTwice ? 'invalid-output' : 2.5);
-      }
+    ]) {
+      const call = (name, input) => client.service(shopOf(other))[name](input, { timeoutMs });
+      assert.deepEqual(await call('user', { name: 'ann', password: 'secret' }), { name: 'ann' });
+      assert.deepEqual([await call('user', undefined), await call('user', null)], [undefined, null]);
+      await assert.rejects(call('user', { name: 7 }), { code: 'internal' });
+      assert.deepEqual(await call('date', 5), new Date(5));
+      assert.equal(await call('euros', 250), 2.5);
     }
   },
 
@@ -295,7 +271,6 @@ const CHECKS = {
         ['committed', 'aborted'],
       );
       await until('both commit', () => ends.has('a commits good') && ends.has('b commits good'));
-      if (!isOldAtLeast('1.0.0')) continue;
       assert.equal(await second.outcome('good'), 'committed');
       assert.equal(await second.commit('good', ['a', 'b']), 'committed', 'a retry on another node');
     }
@@ -354,8 +329,7 @@ const CHECKS = {
     const add = (node, sum) => node.change('k', 'add', null, { once: { client: `client-${sum}`, sequence: 1 } });
     for (const node of nodes) for (let sum = 1; sum <= 40; sum++) assert.equal(await add(node, sum), sum);
     assert.equal(await nodes[1].read('k'), 40);
-    if (isOldAtLeast('1.0.0'))
-      for (const node of nodes) assert.equal(node.status().malformed, 0, 'all messages were understood');
+    for (const node of nodes) assert.equal(node.status().malformed, 0, 'all messages were understood');
   },
 
   async cookie(one, other) {
@@ -412,10 +386,6 @@ const CHECKS = {
     await until('it is restarted', () => ![pid, null].includes(second.status().programs[0].pid));
   },
 };
-if (isFirstVersion) delete CHECKS.shards;
-if (!isOldAtLeast('0.4.0'))
-  for (const name of ['exact', 'parsedOutputs', 'storedKeys', 'registerReplies', 'registerPatches'])
-    delete CHECKS[name];
 
 for (const name of names)
   if (!Object.hasOwn(CHECKS, name))

@@ -1,4 +1,4 @@
-// Runs members of a release and of the new version in one process, on a virtual clock, through an upgrade and a
+// Runs members of the last release and of the new version in one process, on a virtual clock, through an upgrade and a
 // rollback. Checks the expiry of sessions, the session limits of a state, and contended registers.
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
@@ -55,7 +55,7 @@ async function upgradeAndRollBack(open, check) {
       servers[id] = { ...parts, quorate, ...(await settle(open(quorate, parts))) };
       await clock.run(5000);
     }
-    await check({ servers, clock, settle, connect, versions });
+    await check({ servers, clock, settle, connect });
   }
   for (const id of IDS) await stop(id);
 }
@@ -83,9 +83,8 @@ async function checkExpiry() {
     return { node, stateMachine };
   }
   await upgradeAndRollBack(open, async (stage) => {
-    const { servers, clock, settle, connect, versions } = stage;
+    const { servers, clock, settle, connect } = stage;
     await makeLeader(stage, 'a');
-    const before = servers.a.stateMachine.status().sessions;
     for (let job = 0; job < 30; job++) {
       const quorate = ++runs % 2 === 0 ? old : next;
       const transport = connect(quorate, `job-${runs}`);
@@ -98,7 +97,7 @@ async function checkExpiry() {
     await clock.run(1000);
     const [first, ...others] = await Promise.all(IDS.map((id) => bytesOf(servers[id].stateMachine.snapshot())));
     for (const other of others) assert.deepEqual(other, first, 'all members have the same sessions');
-    assert.equal(servers.a.stateMachine.status().sessions, versions[0] === next ? 17 : before + 30);
+    assert.equal(servers.a.stateMachine.status().sessions, 17);
   });
 }
 

@@ -2,20 +2,7 @@
 // identically on all members.
 import assert from 'node:assert/strict';
 import { until } from '../../lib/processes.mjs';
-import { IDS, runUpgrade } from '../upgrade.mjs';
-
-const allHold = (cluster, kind) =>
-  until(`the log holds ${kind}`, async () => (await cluster.askServers('replicates')).every((found) => found === kind));
-
-/**
- * A 0.1.0 log switches to replicating updates once the last member is upgraded. A rollback first needs
- * `replicate: 'calls'`.
- */
-async function returnToCalls(cluster) {
-  await allHold(cluster, 'updates');
-  for (const id of IDS) await cluster.replace(id, 'new', { replicate: 'calls' });
-  await allHold(cluster, 'calls');
-}
+import { runUpgrade } from '../upgrade.mjs';
 
 /**
  * Asserts that all members drew the same random values. Runs at each step, because a later snapshot would hide a
@@ -29,11 +16,9 @@ async function requireSameDraws(cluster) {
 }
 
 await runUpgrade('state', async (cluster) => {
-  const hasUpdates = cluster.oldVersion !== '0.1.0';
   cluster.beforeStop = () => requireSameDraws(cluster);
-  await cluster.start({ hasUpdates });
+  await cluster.start();
   await cluster.upgradeAll();
-  if (!hasUpdates) await returnToCalls(cluster);
   await cluster.waitAndTakeOneBack();
 
   await cluster.stopClients();
@@ -43,8 +28,7 @@ await runUpgrade('state', async (cluster) => {
     answers.every(([, total], at) => total === at + 1),
     'each call has its own answer',
   );
-  const isComplete = ({ total, held, reminded }) =>
-    total >= calls && held === 0 && reminded === (hasUpdates ? calls : 0);
+  const isComplete = ({ total, held, reminded }) => total >= calls && held === 0 && reminded === calls;
   await until('all have each call, expiry and scheduled call', async () =>
     (await cluster.askServers('all')).every(isComplete),
   );
@@ -55,7 +39,6 @@ await runUpgrade('state', async (cluster) => {
     'each call is applied once, in the order of the answers',
   );
   for (const other of others) assert.deepEqual(other, first, 'all members have the same');
-  if (hasUpdates)
-    await until('both watches see all', async () => Math.min(...(await cluster.askClients('watched'))) === calls);
+  await until('both watches see all', async () => Math.min(...(await cluster.askClients('watched'))) === calls);
   return `${calls} calls`;
 });

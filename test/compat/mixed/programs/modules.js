@@ -1,7 +1,8 @@
-// The modules that scenarios/services.mjs uses from every version.
+// The modules that scenarios/services.mjs uses from each version.
 export * as cacheFleet from 'quorate/cache/fleet';
 export * as broadcast from 'quorate/clock/broadcast';
 export * as coordination from 'quorate/coordination';
+export * as store from 'quorate/coordination/node';
 export * as host from 'quorate/host';
 export * as http from 'quorate/http';
 export * as httpNode from 'quorate/http/node';
@@ -10,7 +11,9 @@ export * as merge from 'quorate/merge';
 export * as mergeReplica from 'quorate/merge/replica';
 export * as paxos from 'quorate/paxos';
 export * as rpc from 'quorate/rpc';
+export * as grpc from 'quorate/rpc/grpc';
 export * as rpcHttp from 'quorate/rpc/http';
+export * as shards from 'quorate/shards';
 export * as memory from 'quorate/storage/memory';
 export * as supervisor from 'quorate/supervisor';
 export * as commit from 'quorate/transaction/commit';
