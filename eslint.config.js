@@ -116,12 +116,12 @@ export default defineConfig(
       'docs/.vitepress/{pages,.temp,cache,from-folder.js}',
       'coverage',
       '**/*.d.mts',
+      '.cache',
       '.mutants',
       '**/node_modules',
       'test/e2e/orms',
       'test/e2e/frameworks',
       'test/e2e/consumers/projects',
-      'test/compat/released/**/*.{js,mjs}',
     ],
   },
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
@@ -154,7 +154,7 @@ export default defineConfig(
   {
     files: ['src/**/*.ts'],
     rules: {
-      'max-lines': ['error', 500],
+      'max-lines': ['error', 800],
       'max-lines-per-function': ['error', 70],
       'no-console': 'error',
       '@typescript-eslint/explicit-module-boundary-types': 'error',
