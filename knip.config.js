@@ -22,7 +22,7 @@ export default {
         'test/tooling/first-calls.ts',
         'test/support/loader/*.js',
         'test/services/app/hosted-program.ts',
-        'test/compat/released/{run-examples,lib/server-keeper}.ts',
+        'test/compat/lib/server-keeper.ts',
         'test/replication/state/stateful-set/pod-program.ts',
         'test/services/jobs/redis/one-job.ts',
         'test/services/kubernetes/candidate-process.ts',

@@ -18,13 +18,13 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the last release's tests come from the history
+          fetch-depth: 0 # the last release is built from its commit
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: bash .ci/run install servers
-      - run: bash .ci/run checks quick system previous released demo
+      - run: bash .ci/run checks quick system compat demo
         timeout-minutes: 90
 
   platforms:

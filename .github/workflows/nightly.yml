@@ -40,7 +40,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the last release's tests come from the history
+          fetch-depth: 0 # the last release is built from its commit
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -20,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the last release's tests come from the history
+          fetch-depth: 0 # the last release is built from its commit
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
@@ -39,7 +39,7 @@ jobs:
           npm pkg set repository.type=git repository.url="git+$url.git" homepage="$url#readme" bugs.url="$url/issues"
           npm pack
       - name: Test the tarball
-        run: node test/compat/released/check.mjs ./quorate-*.tgz
+        run: npm run test:compat -- --package ./quorate-*.tgz
       - uses: actions/upload-artifact@v4
         with:
           name: tarball

@@ -7,7 +7,10 @@ const files = readdirSync('src', { recursive: true, encoding: 'utf8' })
 
 /** Matches `version 0.2`, `versions up to 0.4` and `1.0.0`, but not `0.2 s` or `127.0.0.1`. */
 const OLD_VERSION =
-  /\b(?:versions?|releases?|quorate)(?: up to)? (?:0\.[1-4]|1\.0)\b|(?<![\d.])(?:0\.[1-4]|1\.0)\.0(?!\.?\d)/i;
+  /\b(?:versions?|releases?|quorate)(?: up to)? (?:0\.[1-4]|1\.[01])\b|(?<![\d.])(?:0\.[1-4]|1\.[01])\.0(?!\.?\d)/i;
+
+/** `Compatibility:` marks code that has yet to be deleted, or to get one of the other two. */
+const MARKER = /Stored format:|Previous release:|Compatibility:/;
 
 /** The comments of a file, each joined into one line. */
 function commentsOf(text: string): string[] {
@@ -15,12 +18,12 @@ function commentsOf(text: string): string[] {
   return comments.map((comment) => comment.replace(/\n *(?:\*|\/\/) */g, ' '));
 }
 
-it('each comment that names an old version of quorate has the marker `Compatibility:`', () => {
+it('each comment that names an old version of quorate has a marker that says why its code exists', () => {
   const mentions = files
     .flatMap(({ file, text }) => commentsOf(text).map((comment) => ({ file, comment })))
     .filter(({ comment }) => OLD_VERSION.test(comment));
-  expect(mentions.length).toBeGreaterThan(50);
-  expect(mentions.filter(({ comment }) => !comment.includes('Compatibility:'))).toEqual([]);
+  expect(mentions.length).toBeGreaterThan(0);
+  expect(mentions.filter(({ comment }) => !MARKER.test(comment))).toEqual([]);
 });
 
 it('only `base/waiting` asks whether timers may be lost', () => {

@@ -34,12 +34,9 @@ describe('the CI script', () => {
     expect(runCi([])).toMatchObject({ status: 0, lastLine: '6 passed, 0 failed' });
   });
 
-  it.each(['check', 'npm test', 'test:system', 'test:previous', 'test:released', 'demo'])(
-    'fails when %s fails',
-    (script) => {
-      expect(runCi([], script)).toMatchObject({ status: 1, lastLine: '6 passed, 1 failed' });
-    },
-  );
+  it.each(['check', 'npm test', 'test:system', 'test:compat', 'demo'])('fails when %s fails', (script) => {
+    expect(runCi([], script)).toMatchObject({ status: 1, lastLine: '6 passed, 1 failed' });
+  });
 
   it('stops when a server cannot be installed', () => {
     expect(runCi([], 'install-servers')).toMatchObject({ status: 1, calls: ['npm ci', 'install-servers '] });

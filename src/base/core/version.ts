@@ -2,4 +2,4 @@
  * The version of this package. It is copied from `package.json`, because bundled code cannot read that file. A test
  * checks that the two match.
  */
-export const VERSION = '1.1.0';
+export const VERSION = '2.0.0';
