@@ -51,7 +51,7 @@ export function readReport(file) {
 }
 
 /** Whether a file failed outside its tests. @param {TestFile} file */
-export function failedOutside({ status, assertionResults }) {
+function failedOutside({ status, assertionResults }) {
   return status === 'failed' && !assertionResults.some((assertion) => assertion.status === 'failed');
 }
 

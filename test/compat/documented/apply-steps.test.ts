@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { applySteps } from './apply-steps.mjs';
+import { applySteps } from './apply-steps.js';
 
 const CHANGELOG = `# Changelog
 

@@ -7,9 +7,9 @@ import { exportLastRelease } from '../../../scripts/release/last.js';
 import { expectedLines, printedLines } from '../../tooling/example-output.js';
 import { withServers } from '../../tooling/example-servers.js';
 import { CHECKOUT, temporaryFolder } from '../lib/environment.mjs';
-import { applySteps } from './apply-steps.mjs';
+import { applySteps } from './apply-steps.js';
 import { fileNameOf, PAGES, readPrograms } from './programs.mjs';
-import { STEPS } from './steps.mjs';
+import { STEPS } from './steps.js';
 
 /** A user's strict project. It does not extend ours, so that a change of our settings cannot hide a break. */
 const COMPILER_OPTIONS = {

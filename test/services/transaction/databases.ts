@@ -19,6 +19,8 @@ import { startMysql } from '../../support/servers/mysql.js';
 import { startPostgres } from '../../support/servers/postgres.js';
 import type { EngineServer } from '../../support/servers/server.js';
 
+const drivers = { mysqlDatabase, postgresDatabase, sqliteDatabase };
+
 /** The databases that are tested. MariaDB and MySQL share the dialect `mysql`. */
 export type DatabaseName = SqlDialect | 'mariadb';
 
@@ -26,8 +28,12 @@ export type DatabaseName = SqlDialect | 'mariadb';
 export interface DatabaseHost {
   readonly name: DatabaseName;
   readonly dialect: SqlDialect;
-  /** Opens a separate pool, as another process would. */
-  open(): Database;
+  /**
+   * Opens a separate pool, as another process would.
+   *
+   * @param wrappers - the database wrappers to use, for tests that run against a built package
+   */
+  open(wrappers?: typeof drivers): Database;
   /** The database URL, as passed on the command line. */
   readonly address: string;
   /** The server; `null` for SQLite. */
@@ -50,12 +56,12 @@ function sqliteHost(isDurable: boolean): DatabaseHost {
     dialect: 'sqlite',
     address: `sqlite:${join(folder, 'test.db')}`,
     server: null,
-    open() {
+    open(wrappers = drivers) {
       const handle = new Sqlite(join(folder, 'test.db'));
       handle.exec('PRAGMA journal_mode = WAL');
       handle.exec(`PRAGMA synchronous = ${isDurable ? 'FULL' : 'OFF'}`);
       handles.push(handle);
-      return sqliteDatabase(handle);
+      return wrappers.sqliteDatabase(handle);
     },
     async stop() {
       for (const handle of handles) handle.close();
@@ -72,11 +78,11 @@ async function postgresHost(isDurable: boolean): Promise<DatabaseHost> {
     dialect: 'postgres',
     address: `postgres://postgres@127.0.0.1:${server.port}/postgres`,
     server,
-    open() {
+    open(wrappers = drivers) {
       const pool = new pg.Pool({ host: '127.0.0.1', port: server.port, user: 'postgres', max: 8 });
       pool.on('error', () => {}); // connections end with the server
       pools.push(pool);
-      return postgresDatabase(pool);
+      return wrappers.postgresDatabase(pool);
     },
     async stop() {
       await Promise.all(pools.map((pool) => pool.end()));
@@ -93,11 +99,11 @@ async function mysqlHost(name: 'mariadb' | 'mysql', isDurable: boolean): Promise
     dialect: 'mysql',
     address: `mysql://root@127.0.0.1:${server.port}/test`,
     server,
-    open() {
+    open(wrappers = drivers) {
       const options = { host: '127.0.0.1', port: server.port, user: 'root', database: 'test', connectionLimit: 8 };
       const pool = createPool(options);
       pools.push(pool);
-      return mysqlDatabase(pool);
+      return wrappers.mysqlDatabase(pool);
     },
     async stop() {
       await Promise.all(pools.map((pool) => pool.end()));

@@ -23,7 +23,7 @@ import { openTcpTransport } from 'quorate/transport/tcp';
 import { openUdpTransport } from 'quorate/transport/udp';
 import { openPortTransport } from 'quorate/transport/worker';
 import { askForPromise, askForVotes } from './checks.js';
-import { bytes, changes, Cluster, hex, linesOf, Texts, toJson, until } from './common.js';
+import { bytes, changes, Cluster, hex, Texts, toJson, until } from './common.js';
 import { samples } from './samples.js';
 
 /**

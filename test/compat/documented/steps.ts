@@ -1,8 +1,8 @@
+import type { Steps } from './apply-steps.js';
+
 /**
  * The edits that the last release's programs need. Each key is the title of an upgrade step in the changelog's table.
  * An edit does only what that step tells users to do, and may change a `// =>` comment if the step says that the result
  * changes.
- *
- * @type {Record<string, { programs: string[], replace: string | RegExp, by: string }[]>}
  */
-export const STEPS = {};
+export const STEPS: Steps = {};
