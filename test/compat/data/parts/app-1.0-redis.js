@@ -2,7 +2,8 @@
 import { startRedis } from './services-redis.js';
 import { newFieldsIn } from './support/app-1.0/index.js';
 
-async function start() {
+/** Starts a Redis whose snapshots `assertStored` can search. */
+export async function startUncompressedRedis() {
   const server = await startRedis();
   const dump = (folder) => server.redis.config('SET', 'rdbcompression', 'no').then(() => server.dump(folder));
   return { ...server, dump };
@@ -21,7 +22,7 @@ async function shiftIds({ redis }, ms) {
   }
 }
 
-export const { make, check } = newFieldsIn(start, {
+export const { make, check } = newFieldsIn(startUncompressedRedis, {
   without: ['inboxes', 'merges', 'sagas'],
   stored: [/given 0/, /(#[\da-z]+){2}/],
   shiftIds,

@@ -6,7 +6,7 @@ import { startServer } from '../../lib/servers.mjs';
 import { storedIn } from './support/engine.js';
 import { checkBytes, checkStreams, makeBytes, makeStreams } from './support/streams.js';
 
-async function startNats() {
+export async function startNats() {
   const { url, folder: files, restart, halt } = await startServer('nats');
   const tar = (action, folder) =>
     execFileSync('tar', [action, join(folder, 'jetstream.tar.gz'), '--numeric-owner', '-C', files, 'jetstream']);
