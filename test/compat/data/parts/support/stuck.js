@@ -4,8 +4,8 @@ import { Streams } from 'quorate/stream';
 import { until } from './tools.js';
 
 /**
- * Consumes a stream with a handler that always throws `error` on the record `badId`. Resolves with the consumer once the group's
- * status shows that record. The consumer's clock is a minute slow during the first attempt.
+ * Consumes a stream with a handler that always throws `error` on the record `badId`. Resolves with the consumer once
+ * the group's status shows that record. The consumer's clock is a minute slow during the first attempt.
  */
 export async function failUntilStuck({ engine }, stream, group, badId, error = new Error('no tax number')) {
   let attempts = 0;

@@ -1,4 +1,4 @@
-// A stuck record and a dead letter with the stacks of their errors, and an operator's request to retry the stuck record.
+// A stuck record and a dead letter with the stacks of their errors, and a request to retry the stuck record.
 import { commandLine } from '../command-line.js';
 import { failUntilStuck } from '../stuck.js';
 import { holds, same, until } from '../tools.js';
