@@ -2,6 +2,18 @@
 import { once } from 'node:events';
 import { isInstalled } from '../../support/servers/installed.js';
 
+/**
+ * etcd derives its cluster id, which fencing tokens carry, from the advertised peer URL. So the URL is fixed, and
+ * data/parts/store-etcd.js restores with the same one. A single member never connects to it.
+ */
+const ETCD_MEMBER = ['--initial-cluster=t=http://127.0.0.1:0', '--initial-advertise-peer-urls=http://127.0.0.1:0'];
+
+/** A restored snapshot replaces the catalog, which refuses a known node name with another id. */
+const CONSUL_NODE = { node_id: '00000000-0000-4000-8000-000000000001' };
+
+/** ZooKeeper would otherwise shorten a session of one day to ten seconds. */
+const LONG_SESSIONS = { maxSessionTimeout: 86_400_000 };
+
 // Imported lazily, because each server module loads a driver.
 const KINDS = {
   postgres: {
@@ -19,6 +31,22 @@ const KINDS = {
   mariadb: {
     start: async () => await (await import('../../support/servers/mariadb.js')).startMariadb(),
     url: 'mysql://root@127.0.0.1:PORT/test',
+  },
+  mysql: {
+    start: async () => await (await import('../../support/servers/mysql.js')).startMysql(),
+    url: 'mysql://root@127.0.0.1:PORT/test',
+  },
+  etcd: {
+    start: async () => await (await import('../../support/servers/etcd.js')).startEtcd({ args: ETCD_MEMBER }),
+    url: 'http://127.0.0.1:PORT',
+  },
+  consul: {
+    start: async () => await (await import('../../support/servers/consul.js')).startConsul({ settings: CONSUL_NODE }),
+    url: 'http://127.0.0.1:PORT',
+  },
+  zookeeper: {
+    start: async () => await (await import('../../support/servers/zookeeper.js')).startZooKeeper(LONG_SESSIONS),
+    url: '127.0.0.1:PORT',
   },
 };
 

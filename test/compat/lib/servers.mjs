@@ -6,7 +6,7 @@ import { CHECKOUT, COMPAT } from './environment.mjs';
 /**
  * Starts an empty server on a loopback port. It keeps no process alive. Rejects if the server is not installed.
  *
- * @param {'postgres' | 'redis' | 'nats' | 'mariadb'} kind
+ * @param {'postgres' | 'redis' | 'nats' | 'mariadb' | 'mysql' | 'etcd' | 'consul' | 'zookeeper'} kind
  * @returns its `url` and `port`, the `folder` of its files, and the path of its `program`. `restart()` kills it, and
  *   starts it again with those files. `halt()` shuts it down cleanly.
  */

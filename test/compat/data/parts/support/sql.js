@@ -3,6 +3,7 @@ import { sqlStore } from 'quorate/coordination/sql';
 import { sqlJobs } from 'quorate/jobs/sql';
 import { SqlRateLimiter } from 'quorate/resilience';
 import { sqlStreams } from 'quorate/stream/sql';
+import { storedIn } from './engine.js';
 import { checkEvents, makeEvents } from './events.js';
 import { checkJobs, makeJobs } from './jobs.js';
 import { checkLimits, makeLimits } from './limits.js';
@@ -37,3 +38,5 @@ export const SQL_SUBJECTS = {
   store: [({ database }) => database, makeStore, checkStore],
   jobs: [({ database }) => sqlJobs({ database }), makeJobs, checkJobs],
 };
+
+export const servicesIn = (start) => storedIn(start, SQL_SUBJECTS);
