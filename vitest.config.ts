@@ -2,9 +2,9 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type UserWorkspaceConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
-import { groupBy } from './src/base/collections/grouped.js';
-import { budget, isThorough } from './test/support/budget.js';
-import { groupOf, ISOLATED_GROUP, suiteOfFile, suitesOf, testFiles, type Suite } from './test/support/suites.js';
+import { groupBy } from './src/base/collections/grouped.ts';
+import { budget, isThorough } from './test/support/budget.ts';
+import { groupOf, ISOLATED_GROUP, suiteOfFile, suitesOf, testFiles, type Suite } from './test/support/suites.ts';
 
 // Vitest's reporter needs this function, also when `npm run matrix` runs it on Node.js 20. The workers do not get it.
 if (!('groupBy' in Map)) Object.assign(Map, { groupBy });

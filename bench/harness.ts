@@ -1,4 +1,4 @@
-import { median, quartiles, type Quartiles } from './statistics.js';
+import { median, quartiles, type Quartiles } from './statistics.ts';
 
 /** The unit of a case's value. */
 export type Unit = 'ns/op' | 'ops/s' | 'ms' | 'bytes' | 'ratio';

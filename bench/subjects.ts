@@ -7,7 +7,7 @@ import type {
   QueueInput,
   QueueOutput,
 } from 'quorate/testing';
-import type { Usage } from './histories.js';
+import type { Usage } from './histories.ts';
 
 /** A reference implementation and its input generator: a `Usage` without seed and size. */
 export type HistoryWorkload<Input, Output> = Pick<Usage<Input, Output>, 'subject' | 'input'>;

@@ -64,7 +64,7 @@ export {
   type StaticRoundRobinOptions,
   type UriKeyOptions,
   type WeightedRandomOptions,
-} from './entries/balancer.js';
+} from './entries/balancer.ts';
 export {
   Backups,
   ConnectionLimits,
@@ -99,7 +99,7 @@ export {
   type SessionTableStatus,
   type SlowStartOptions,
   type TwoLevelsOptions,
-} from './entries/balancer/layers.js';
+} from './entries/balancer/layers.ts';
 
 // Hashing
 export {
@@ -131,7 +131,7 @@ export {
   type MultiProbeOptions,
   type RendezvousHashOptions,
   type WeightedNode,
-} from './entries/hashing.js';
+} from './entries/hashing.ts';
 
 // Failure detectors
 export {
@@ -162,13 +162,13 @@ export {
   type LinkStatisticsOptions,
   type MissedChecksOptions,
   type TwoWindowOptions,
-} from './entries/detector.js';
+} from './entries/detector.ts';
 export {
   Heartbeats,
   type HeartbeatsEvents,
   type HeartbeatsOptions,
   type HeartbeatsStatus,
-} from './entries/detector/heartbeats.js';
+} from './entries/detector/heartbeats.ts';
 
 // Quorums
 export {
@@ -214,7 +214,7 @@ export {
   type ReadWriteSystem,
   type SloppyQuorumOptions,
   type VoteResult,
-} from './entries/quorum.js';
+} from './entries/quorum.ts';
 
 // Ids
 export {
@@ -230,7 +230,7 @@ export {
   type MessageId,
   type MessageIds,
   type MessageIdsOptions,
-} from './entries/id.js';
+} from './entries/id.ts';
 
 // Consensus
 export {
@@ -239,7 +239,7 @@ export {
   type RaftNodeEvents,
   type RaftNodeOptions,
   type RaftNodeStatus,
-} from './entries/raft.js';
+} from './entries/raft.ts';
 export {
   ChangeRejectedError,
   MultiPaxosNode,
@@ -254,8 +254,8 @@ export {
   type RegisterNodeEvents,
   type RegisterNodeOptions,
   type RegisterNodeStatus,
-} from './entries/paxos.js';
-export { ZabNode, type ZabNodeEvents, type ZabNodeOptions, type ZabNodeStatus } from './entries/zab.js';
+} from './entries/paxos.ts';
+export { ZabNode, type ZabNodeEvents, type ZabNodeOptions, type ZabNodeStatus } from './entries/zab.ts';
 export {
   NotReadyError,
   type AnyStateMachine,
@@ -264,12 +264,12 @@ export {
   type MemberProblem,
   type ReplicatedLog,
   type StateMachine,
-} from './entries/host.js';
+} from './entries/host.ts';
 
 // Transports and journals
-export { createTransport, type CustomTransport, type CustomTransportOptions } from './entries/transport/custom.js';
-export { MemoryNetwork, type MemoryNetworkOptions } from './entries/transport/memory.js';
-export { MemoryJournal, MemoryStore, type MemoryJournalOptions } from './entries/storage/memory.js';
+export { createTransport, type CustomTransport, type CustomTransportOptions } from './entries/transport/custom.ts';
+export { MemoryNetwork, type MemoryNetworkOptions } from './entries/transport/memory.ts';
+export { MemoryJournal, MemoryStore, type MemoryJournalOptions } from './entries/storage/memory.ts';
 
 // Errors, and the interfaces that all parts share
 export {
@@ -297,53 +297,53 @@ export {
   type Outcome,
   type QuorateErrorOptions,
   type Transport,
-} from './entries/core.js';
+} from './entries/core.ts';
 
 // Whole modules
-export * as balancer from './entries/balancer.js';
-export * as balancerLayers from './entries/balancer/layers.js';
-export * as cache from './entries/cache.js';
-export * as fleetCache from './entries/cache/fleet.js';
-export * as clock from './entries/clock.js';
-export * as causalBroadcast from './entries/clock/broadcast.js';
-export * as codec from './entries/codec.js';
-export * as config from './entries/config.js';
-export * as coordination from './entries/coordination.js';
-export * as embeddedCoordination from './entries/coordination/embedded.js';
-export * as core from './entries/core.js';
-export * as detector from './entries/detector.js';
-export * as heartbeats from './entries/detector/heartbeats.js';
-export * as health from './entries/health.js';
-export * as http from './entries/http.js';
-export * as hashing from './entries/hashing.js';
-export * as host from './entries/host.js';
-export * as sessions from './entries/host/sessions.js';
-export * as id from './entries/id.js';
-export * as jobs from './entries/jobs.js';
-export * as jobsEmbedded from './entries/jobs/embedded.js';
-export * as membership from './entries/membership.js';
-export * as merge from './entries/merge.js';
-export * as mergeReplica from './entries/merge/replica.js';
-export * as mergeRanges from './entries/merge/ranges.js';
-export * as metrics from './entries/metrics.js';
-export * as quorum from './entries/quorum.js';
-export * as paxos from './entries/paxos.js';
-export * as primaryBackup from './entries/primary-backup.js';
-export * as raft from './entries/raft.js';
-export * as replicas from './entries/replicas.js';
-export * as resilience from './entries/resilience.js';
-export * as rpc from './entries/rpc.js';
-export * as rpcHttp from './entries/rpc/http.js';
-export * as sessionToken from './entries/session-token.js';
-export * as shards from './entries/shards.js';
-export * as state from './entries/state.js';
-export * as stream from './entries/stream.js';
-export * as streamEmbedded from './entries/stream/embedded.js';
-export * as memoryStorage from './entries/storage/memory.js';
-export * as transaction from './entries/transaction.js';
-export * as commit from './entries/transaction/commit.js';
-export * as customTransport from './entries/transport/custom.js';
-export * as memoryTransport from './entries/transport/memory.js';
-export * as webSocketTransport from './entries/transport/websocket.js';
-export * as workerTransport from './entries/transport/worker.js';
-export * as zab from './entries/zab.js';
+export * as balancer from './entries/balancer.ts';
+export * as balancerLayers from './entries/balancer/layers.ts';
+export * as cache from './entries/cache.ts';
+export * as fleetCache from './entries/cache/fleet.ts';
+export * as clock from './entries/clock.ts';
+export * as causalBroadcast from './entries/clock/broadcast.ts';
+export * as codec from './entries/codec.ts';
+export * as config from './entries/config.ts';
+export * as coordination from './entries/coordination.ts';
+export * as embeddedCoordination from './entries/coordination/embedded.ts';
+export * as core from './entries/core.ts';
+export * as detector from './entries/detector.ts';
+export * as heartbeats from './entries/detector/heartbeats.ts';
+export * as health from './entries/health.ts';
+export * as http from './entries/http.ts';
+export * as hashing from './entries/hashing.ts';
+export * as host from './entries/host.ts';
+export * as sessions from './entries/host/sessions.ts';
+export * as id from './entries/id.ts';
+export * as jobs from './entries/jobs.ts';
+export * as jobsEmbedded from './entries/jobs/embedded.ts';
+export * as membership from './entries/membership.ts';
+export * as merge from './entries/merge.ts';
+export * as mergeReplica from './entries/merge/replica.ts';
+export * as mergeRanges from './entries/merge/ranges.ts';
+export * as metrics from './entries/metrics.ts';
+export * as quorum from './entries/quorum.ts';
+export * as paxos from './entries/paxos.ts';
+export * as primaryBackup from './entries/primary-backup.ts';
+export * as raft from './entries/raft.ts';
+export * as replicas from './entries/replicas.ts';
+export * as resilience from './entries/resilience.ts';
+export * as rpc from './entries/rpc.ts';
+export * as rpcHttp from './entries/rpc/http.ts';
+export * as sessionToken from './entries/session-token.ts';
+export * as shards from './entries/shards.ts';
+export * as state from './entries/state.ts';
+export * as stream from './entries/stream.ts';
+export * as streamEmbedded from './entries/stream/embedded.ts';
+export * as memoryStorage from './entries/storage/memory.ts';
+export * as transaction from './entries/transaction.ts';
+export * as commit from './entries/transaction/commit.ts';
+export * as customTransport from './entries/transport/custom.ts';
+export * as memoryTransport from './entries/transport/memory.ts';
+export * as webSocketTransport from './entries/transport/websocket.ts';
+export * as workerTransport from './entries/transport/worker.ts';
+export * as zab from './entries/zab.ts';

@@ -6,10 +6,10 @@ import { promisify } from 'node:util';
 import { openApp } from 'quorate/app';
 import { counter, defineState } from 'quorate/state';
 import { saga } from 'quorate/transaction';
-import { closeAtEnd, setCounterReader, durablePostgres, scratchOfProcess } from '../compare/servers.js';
-import { closedLoop, serve, type Load } from '../compare/subject.js';
-import { freePort } from '../ports.js';
-import { median } from '../statistics.js';
+import { closeAtEnd, setCounterReader, durablePostgres, scratchOfProcess } from '../compare/servers.ts';
+import { closedLoop, serve, type Load } from '../compare/subject.ts';
+import { freePort } from '../ports.ts';
+import { median } from '../statistics.ts';
 
 export type Setup = keyof typeof SETUPS;
 

@@ -5,8 +5,8 @@
 import { seededRandom } from 'quorate/core';
 import type * as Balancers from 'quorate/balancer';
 import type { Lease } from 'quorate/balancer';
-import { answer } from '../child.js';
-import { keep } from '../harness.js';
+import { answer } from '../child.ts';
+import { keep } from '../harness.ts';
 
 /** The measurement to run: nanoseconds per request (`pick` plus `done`), or per `pick` alone. */
 export interface Question {

@@ -1,6 +1,6 @@
 /** Measures one cache, ours or a peer's. Each cache runs in its own process, as in a real program. */
-import { answer } from '../child.js';
-import { keep } from '../harness.js';
+import { answer } from '../child.ts';
+import { keep } from '../harness.ts';
 
 /** The measurement to run. The result is in CPU nanoseconds per operation. */
 export interface Question {

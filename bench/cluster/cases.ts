@@ -1,6 +1,6 @@
-import type { Case, Detail, Sample } from '../harness.js';
-import type { LoadResult } from './client.js';
-import type { Cost, LoadOptions } from './cluster.js';
+import type { Case, Detail, Sample } from '../harness.ts';
+import type { LoadResult } from './client.ts';
+import type { Cost, LoadOptions } from './cluster.ts';
 
 /** The numbers of concurrent clients to measure. */
 export const CLIENTS = [1, 64, 256];

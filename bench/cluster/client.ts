@@ -9,10 +9,10 @@ import { systemClock } from 'quorate/core';
 import { openRequests, type Requests } from 'quorate/host';
 import { connect } from 'quorate/state/node';
 import { openTcpTransport, type TcpTransport } from 'quorate/transport/tcp';
-import { connectZooKeeper } from '../peers/zookeeper/connection.js';
-import { put } from './put-machine.js';
-import { puts as state } from './put-state.js';
-import type { ServerOptions } from './server.js';
+import { connectZooKeeper } from '../peers/zookeeper/connection.ts';
+import { put } from './put-machine.ts';
+import { puts as state } from './put-state.ts';
+import type { ServerOptions } from './server.ts';
 
 /** The parameters of a run, which {@link Cluster} sends to the client process. */
 export interface Run {

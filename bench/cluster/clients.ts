@@ -1,7 +1,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import type { ClientLoadResult, Run, ToClient } from './client.js';
+import type { ClientLoadResult, Run, ToClient } from './client.ts';
 
 type Answer = ClientLoadResult | { readonly error: string };
 

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { NodeId } from 'quorate/core';
-import { CURRENT_BUILD, type Build } from '../compare/builds.js';
-import type { ClientLoadResult, LoadResult, Run } from './client.js';
-import { Clients } from './clients.js';
-import { direct, type Route } from './route.js';
-import { Scratch } from './scratch.js';
-import type { CaughtUp, FromServer, ServerOptions, ToServer } from './server.js';
+import { CURRENT_BUILD, type Build } from '../compare/builds.ts';
+import type { ClientLoadResult, LoadResult, Run } from './client.ts';
+import { Clients } from './clients.ts';
+import { direct, type Route } from './route.ts';
+import { Scratch } from './scratch.ts';
+import type { CaughtUp, FromServer, ServerOptions, ToServer } from './server.ts';
 
 const SERVER = fileURLToPath(new URL('./server.ts', import.meta.url));
 

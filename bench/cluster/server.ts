@@ -13,8 +13,8 @@ import { openMember } from 'quorate/state/node';
 import { openFileJournal, type FileJournal } from 'quorate/storage/file';
 import { openTcpTransport, type TcpTransport } from 'quorate/transport/tcp';
 import { ZabNode } from 'quorate/zab';
-import { PutMachine } from './put-machine.js';
-import { puts } from './put-state.js';
+import { PutMachine } from './put-machine.ts';
+import { puts } from './put-state.ts';
 
 /** The node options that a benchmark may set. */
 export interface ServerOptions extends Pick<
@@ -160,7 +160,7 @@ function watchFollower(followerId: NodeId, snapshot: boolean): void {
 
 /** Requires the `raft` engine. The import is lazy so that other benchmarks do not load the code. */
 async function inspect(): Promise<void> {
-  const { openInspected } = await import('./inspected.js');
+  const { openInspected } = await import('./inspected.ts');
   send({ type: 'inspected', url: await openInspected(node as RaftNode, journal, transport) });
 }
 

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { installLastRelease, LAST_RELEASE } from '../../scripts/release/last.js';
-import { SAME_BUILD } from '../harness.js';
+import { SAME_BUILD } from '../harness.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 

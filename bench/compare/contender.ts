@@ -1,7 +1,7 @@
-import { Child } from '../child.js';
-import type { MeasuredCase, Sample } from '../harness.js';
-import { CURRENT_BUILD, otherBuilds } from './builds.js';
-import type { Question } from './subject.js';
+import { Child } from '../child.ts';
+import type { MeasuredCase, Sample } from '../harness.ts';
+import { CURRENT_BUILD, otherBuilds } from './builds.ts';
+import type { Question } from './subject.ts';
 
 /** Many short rounds cancel out drift in machine speed better than a few long rounds. */
 export const SHORT_ROUNDS = { seconds: 0.3, rounds: 12 };

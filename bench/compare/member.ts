@@ -1,7 +1,7 @@
 // The process of one embedded member. It answers each question with the length of its log.
 import { openJobs } from 'quorate/jobs/node';
 import { openStreams } from 'quorate/stream/node';
-import { answer } from '../child.js';
+import { answer } from '../child.ts';
 
 export interface Member {
   readonly part: keyof typeof OPENERS;

@@ -1,13 +1,13 @@
 /** The private servers of one contender's process. */
 import { join } from 'node:path';
 import pg from 'pg';
-import { postgresUrl, startPostgres } from '../../test/support/servers/postgres.js';
-import { startRedis } from '../../test/support/servers/redis.js';
-import type { EngineServer } from '../../test/support/servers/server.js';
-import { Child } from '../child.js';
-import { Scratch } from '../cluster/scratch.js';
-import { freePorts } from '../ports.js';
-import type { Member } from './member.js';
+import { postgresUrl, startPostgres } from '../../test/support/servers/postgres.ts';
+import { startRedis } from '../../test/support/servers/redis.ts';
+import type { EngineServer } from '../../test/support/servers/server.ts';
+import { Child } from '../child.ts';
+import { Scratch } from '../cluster/scratch.ts';
+import { freePorts } from '../ports.ts';
+import type { Member } from './member.ts';
 
 type Counters = Readonly<Record<string, number>>;
 

@@ -1,8 +1,8 @@
 /** The code that runs inside a contender's process. */
-import { answer } from '../child.js';
-import { descendantCpuSeconds, cpuSecondsOf } from '../cpu-time.js';
-import type { Detail, Sample, Unit } from '../harness.js';
-import { readCounters, stopServers } from './servers.js';
+import { answer } from '../child.ts';
+import { descendantCpuSeconds, cpuSecondsOf } from '../cpu-time.ts';
+import type { Detail, Sample, Unit } from '../harness.ts';
+import { readCounters, stopServers } from './servers.ts';
 
 export type Question =
   | {

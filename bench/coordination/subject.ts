@@ -3,13 +3,13 @@ import { Mutex, type CoordinationStore } from 'quorate/coordination';
 import { connectPostgres } from 'quorate/coordination/postgres';
 import { sqlStore } from 'quorate/coordination/sql';
 import { postgresDatabase } from 'quorate/sql';
-import { Child } from '../child.js';
-import { loadOptionsFor, type Subject } from '../cluster/cases.js';
-import { Cluster } from '../cluster/cluster.js';
-import { atEnd, closeAtEnd, durablePostgres, createPool } from '../compare/servers.js';
-import { closedLoop, serve, type Load } from '../compare/subject.js';
-import { Etcd } from '../peers/etcd-load/run.js';
-import type { Puts } from './writer.js';
+import { Child } from '../child.ts';
+import { loadOptionsFor, type Subject } from '../cluster/cases.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import { atEnd, closeAtEnd, durablePostgres, createPool } from '../compare/servers.ts';
+import { closedLoop, serve, type Load } from '../compare/subject.ts';
+import { Etcd } from '../peers/etcd-load/run.ts';
+import type { Puts } from './writer.ts';
 
 export type Setup = keyof typeof SETUPS;
 

@@ -1,7 +1,7 @@
 // A process that makes one put at a time.
 import type { CoordinationStore } from 'quorate/coordination';
 import { connectPostgres } from 'quorate/coordination/postgres';
-import { answer } from '../child.js';
+import { answer } from '../child.ts';
 
 export interface Puts {
   readonly url: string;

@@ -4,7 +4,7 @@
  * simple detector at two cut-offs.
  */
 import { ChenNfdE, ChenNfdS, exponentialDelay, qualityOfNfdS, type FailureDetector } from 'quorate/detector';
-import { CutOffTimeout } from './cut-off-timeout.js';
+import { CutOffTimeout } from './cut-off-timeout.ts';
 
 const intervalMs = 1000;
 const MEAN_DELAY = 20;

@@ -3,9 +3,9 @@
  * polymorphic and several times slower.
  */
 import { exponentialTrace, measureDetector, wideAreaTrace } from 'quorate/testing';
-import { answer } from '../child.js';
-import { link, methods, rows, type Method } from './chen-simulation.js';
-import { tuneToDetectionTime, bertier, contenders, type TunedResult } from './contenders.js';
+import { answer } from '../child.ts';
+import { link, methods, rows, type Method } from './chen-simulation.ts';
+import { tuneToDetectionTime, bertier, contenders, type TunedResult } from './contenders.ts';
 
 /** The trace to replay: a WAN trace for a contender, or Chen's link for a detector from that paper. */
 export type Question =

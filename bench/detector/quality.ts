@@ -1,9 +1,9 @@
 import { availableParallelism } from 'node:os';
 import type { Estimate } from 'quorate/testing';
-import { Child } from '../child.js';
-import { methods, type Method } from './chen-simulation.js';
-import { bertier, contenders, type TunedResult } from './contenders.js';
-import type { ReplayResults, Question } from './quality-subject.js';
+import { Child } from '../child.ts';
+import { methods, type Method } from './chen-simulation.ts';
+import { bertier, contenders, type TunedResult } from './contenders.ts';
+import type { ReplayResults, Question } from './quality-subject.ts';
 
 /** The mean detection times at which detectors are compared, in milliseconds. */
 export const TARGETS = [200, 225, 250, 275, 300, 325, 350, 375, 400, 450, 500, 750, 1000, 1500, 2000];

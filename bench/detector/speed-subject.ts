@@ -4,9 +4,9 @@
  */
 import type * as Detectors from 'quorate/detector';
 import type { FailureDetector } from 'quorate/detector';
-import { answer } from '../child.js';
-import { keep } from '../harness.js';
-import { liveBytes } from '../memory.js';
+import { answer } from '../child.ts';
+import { keep } from '../harness.ts';
+import { liveBytes } from '../memory.ts';
 
 /** The measurement to run: nanoseconds per call, or bytes per detector excluding its samples. */
 export interface Question {

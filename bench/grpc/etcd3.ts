@@ -1,5 +1,5 @@
 import { Etcd3 } from 'etcd3';
-import type { Contender } from '../rpc/contender.js';
+import type { Contender } from '../rpc/contender.ts';
 
 /** The number of keys that 64 clients write in the `coordination` suite. */
 const KEYS = 64_000;

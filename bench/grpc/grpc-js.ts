@@ -8,8 +8,8 @@ import {
   type ServiceDefinition,
 } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
-import type { Contender } from '../rpc/contender.js';
-import { checkEcho, countSpans, PROTO, TIMEOUT_MS, type Batch, type Text } from './echo.js';
+import type { Contender } from '../rpc/contender.ts';
+import { checkEcho, countSpans, PROTO, TIMEOUT_MS, type Batch, type Text } from './echo.ts';
 
 const echo = loadSync(PROTO)['bench.Echo'] as ServiceDefinition;
 

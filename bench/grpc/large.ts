@@ -1,7 +1,7 @@
 import { Client, credentials } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
-import type { Contender } from '../rpc/contender.js';
-import { PROTO, TIMEOUT_MS } from './echo.js';
+import type { Contender } from '../rpc/contender.ts';
+import { PROTO, TIMEOUT_MS } from './echo.ts';
 
 const root = protobuf.loadSync(PROTO);
 

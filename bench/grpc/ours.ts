@@ -1,8 +1,8 @@
 import protobuf from 'protobufjs';
 import { implement, method, protobufService, rpcServer, type } from 'quorate/rpc';
 import { grpcClient, openGrpcServer } from 'quorate/rpc/grpc';
-import type { Contender } from '../rpc/contender.js';
-import { checkEcho, countSpans, PROTO, TIMEOUT_MS, type Batch, type Text } from './echo.js';
+import type { Contender } from '../rpc/contender.ts';
+import { checkEcho, countSpans, PROTO, TIMEOUT_MS, type Batch, type Text } from './echo.ts';
 
 const echo = protobufService(protobuf.loadSync(PROTO), 'bench.Echo', {
   int64: 'bigint', // for times in nanoseconds

@@ -2,12 +2,12 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { Scratch } from '../cluster/scratch.js';
-import { CURRENT_BUILD } from '../compare/builds.js';
-import { findLeader, startEtcdMembers } from '../peers/etcd-load/run.js';
-import { freePorts } from '../ports.js';
-import { cpuSecondsOf } from '../cpu-time.js';
-import type { Server } from '../rpc/pair.js';
+import { Scratch } from '../cluster/scratch.ts';
+import { CURRENT_BUILD } from '../compare/builds.ts';
+import { findLeader, startEtcdMembers } from '../peers/etcd-load/run.ts';
+import { freePorts } from '../ports.ts';
+import { cpuSecondsOf } from '../cpu-time.ts';
+import type { Server } from '../rpc/pair.ts';
 
 /** Starts a three-member etcd cluster. */
 export async function startEtcd(): Promise<Server> {

@@ -1,8 +1,8 @@
 // The child process that replaces nodes of a large ring.
 import { HashRing } from 'quorate/hashing';
-import { serve, type Timing } from '../compare/subject.js';
-import { keep } from '../harness.js';
-import { median } from '../statistics.js';
+import { serve, type Timing } from '../compare/subject.ts';
+import { keep } from '../harness.ts';
+import { median } from '../statistics.ts';
 
 export type Setup = 'ring';
 

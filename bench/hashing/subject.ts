@@ -2,8 +2,8 @@
  * Measures one key placement algorithm, ours or a peer's. Each runs in its own process, as in a real program: otherwise
  * shared code, especially the hash function, would become polymorphic and slow them all down.
  */
-import { keep } from '../harness.js';
-import { liveMemory } from '../memory.js';
+import { keep } from '../harness.ts';
+import { liveMemory } from '../memory.ts';
 
 /** The measurement to run. The process replies with an {@link Answer}. */
 export interface Question {

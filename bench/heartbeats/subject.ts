@@ -3,9 +3,9 @@ import { messagePackCodec } from 'quorate/codec';
 import { NOTHING } from 'quorate/core';
 import { LogisticPhi, type FailureDetector } from 'quorate/detector';
 import { create, initialState, parseMessage, type Heartbeat, type HeartbeatMachine } from 'quorate/detector/heartbeats';
-import { answer } from '../child.js';
-import { keep } from '../harness.js';
-import { liveBytes } from '../memory.js';
+import { answer } from '../child.ts';
+import { keep } from '../harness.ts';
+import { liveBytes } from '../memory.ts';
 
 /** The measurement to run: nanoseconds per heartbeat received, parsed or sent, or bytes per peer. */
 export interface Question {

@@ -3,10 +3,10 @@ import type { Jobs } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { connectRedisJobs } from 'quorate/jobs/redis';
 import { connectPostgresJobs } from 'quorate/jobs/sql';
-import { answer } from '../child.js';
-import { liveBytes } from '../memory.js';
-import { median } from '../statistics.js';
-import { CONCURRENCY, INPUT, repeat } from './contenders.js';
+import { answer } from '../child.ts';
+import { liveBytes } from '../memory.ts';
+import { median } from '../statistics.ts';
+import { CONCURRENCY, INPUT, repeat } from './contenders.ts';
 
 /**
  * Without `fillTo`, measures milliseconds per claim. With `fillTo`, measures heap bytes per new job, excluding its

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Jobs, WorkerOptions } from 'quorate/jobs';
-import { atEnd, closeAtEnd, durablePostgres, durableRedis, createPool } from '../compare/servers.js';
+import { atEnd, closeAtEnd, durablePostgres, durableRedis, createPool } from '../compare/servers.ts';
 
 /** The number of concurrent producers, of concurrent handlers, and of jobs per fetch. */
 export const CONCURRENCY = 64;

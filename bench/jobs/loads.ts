@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
-import { closedLoop, type Load, type Timing } from '../compare/subject.js';
-import { median } from '../statistics.js';
-import { CONCURRENCY, type JobQueue } from './contenders.js';
+import { closedLoop, type Load, type Timing } from '../compare/subject.ts';
+import { median } from '../statistics.ts';
+import { CONCURRENCY, type JobQueue } from './contenders.ts';
 
 const BULK = 1000;
 /** Long enough for a worker to complete a job and become idle. */

@@ -2,10 +2,10 @@
 import { connectJobs } from 'quorate/jobs/node';
 import { connectRedisJobs } from 'quorate/jobs/redis';
 import { connectPostgresJobs } from 'quorate/jobs/sql';
-import { closeAtEnd, durablePostgres, durableRedis, startMembers } from '../compare/servers.js';
-import { serve } from '../compare/subject.js';
-import { CONCURRENCY, bullmq, graphileWorker, INPUT, ours, pgBoss, repeat, type JobQueue } from './contenders.js';
-import { loadsOf } from './loads.js';
+import { closeAtEnd, durablePostgres, durableRedis, startMembers } from '../compare/servers.ts';
+import { serve } from '../compare/subject.ts';
+import { CONCURRENCY, bullmq, graphileWorker, INPUT, ours, pgBoss, repeat, type JobQueue } from './contenders.ts';
+import { loadsOf } from './loads.ts';
 
 export type Setup = keyof typeof QUEUES;
 

@@ -7,8 +7,8 @@ import { openStoreReplica, storeStatus, transact } from 'quorate/coordination/em
 import { defineState, map, openReplica } from 'quorate/state';
 import { openFileJournal } from 'quorate/storage/file';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { answer } from '../child.js';
-import { StepProfiler } from './steps.js';
+import { answer } from '../child.ts';
+import { StepProfiler } from './steps.ts';
 
 /** The measurement to run: first `write`, then `start` in a new process. */
 export interface LargeStateQuestion {

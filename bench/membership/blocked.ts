@@ -8,7 +8,7 @@ import {
   type MembershipOutput,
   type MembershipState,
 } from 'quorate/membership';
-import type { GroupMachine } from './group.js';
+import type { GroupMachine } from './group.ts';
 
 type MachineInput = Input<MembershipMessage, MembershipCommand>;
 type MachineEffects = Effects<MembershipMessage, MembershipOutput, never>;

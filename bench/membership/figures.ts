@@ -1,4 +1,4 @@
-import type { Case, Unit } from '../harness.js';
+import type { Case, Unit } from '../harness.ts';
 
 /** A metric computed from simulation runs. */
 export interface Figure<Sample> {

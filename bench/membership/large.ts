@@ -1,5 +1,5 @@
-import { answer } from '../child.js';
-import { SimulatedGroup } from './group.js';
+import { answer } from '../child.ts';
+import { SimulatedGroup } from './group.ts';
 
 /** Measurements of a large group after one member crashes. */
 export interface LargeCrash {

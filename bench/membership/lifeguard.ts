@@ -4,8 +4,8 @@
  */
 import type { NodeId } from 'quorate/core';
 import { create, type MembershipMachineOptions } from 'quorate/membership';
-import { BlockedMember, withoutBuddy } from './blocked.js';
-import { bytesOf, SimulatedGroup, type MachineFactory } from './group.js';
+import { BlockedMember, withoutBuddy } from './blocked.ts';
+import { bytesOf, SimulatedGroup, type MachineFactory } from './group.ts';
 
 const MEMBERS = 128;
 const QUIET_MS = 15_000;

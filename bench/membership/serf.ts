@@ -3,7 +3,7 @@
  * That simulator is a formula: an update spreads on a logistic curve, and every gossip round sends and receives full
  * packets.
  */
-import { bytesOf, SimulatedGroup } from './group.js';
+import { bytesOf, SimulatedGroup } from './group.ts';
 
 const GOSSIP_MS = 200;
 const FANOUT = 3;

@@ -3,7 +3,7 @@
  * piggybacked only on pings and acks.
  */
 import type { MembershipMachineOptions } from 'quorate/membership';
-import { SimulatedGroup } from './group.js';
+import { SimulatedGroup } from './group.ts';
 
 type Options = Partial<MembershipMachineOptions>;
 

@@ -1,7 +1,7 @@
 import { balancedFetch } from 'quorate/http';
 import { fetch, Response } from 'undici';
-import { answer } from '../child.js';
-import { keep } from '../harness.js';
+import { answer } from '../child.ts';
+import { keep } from '../harness.ts';
 
 /** The measurement to run. */
 export interface Question {

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePort } from '../ports.js';
-import { cpuSecondsOf } from '../cpu-time.js';
+import { freePort } from '../ports.ts';
+import { cpuSecondsOf } from '../cpu-time.ts';
 
 const PROGRAM = fileURLToPath(new URL('./program.js', import.meta.url));
 

@@ -1,10 +1,10 @@
 // The child process that runs one cluster, and the relays between its members.
-import { loadOptionsFor, type Subject } from '../cluster/cases.js';
-import { Cluster } from '../cluster/cluster.js';
-import { delayed } from '../cluster/route.js';
-import { atEnd } from '../compare/servers.js';
-import { serve } from '../compare/subject.js';
-import { Etcd } from '../peers/etcd-load/run.js';
+import { loadOptionsFor, type Subject } from '../cluster/cases.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import { delayed } from '../cluster/route.ts';
+import { atEnd } from '../compare/servers.ts';
+import { serve } from '../compare/subject.ts';
+import { Etcd } from '../peers/etcd-load/run.ts';
 
 export type Setup = 'raft' | 'store' | 'etcd';
 

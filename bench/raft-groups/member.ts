@@ -3,8 +3,8 @@ import { parseAddress } from 'quorate/core';
 import { RaftNode } from 'quorate/raft';
 import { openFileJournal } from 'quorate/storage/file';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { answer } from '../child.js';
-import { put, PutMachine } from '../cluster/put-machine.js';
+import { answer } from '../child.ts';
+import { put, PutMachine } from '../cluster/put-machine.ts';
 
 interface Opening {
   readonly id: string;

@@ -1,10 +1,10 @@
 // The child process that starts three processes of Raft groups, and keeps every group busy.
 import { join } from 'node:path';
-import { Child } from '../child.js';
-import { closeAtEnd, scratchOfProcess } from '../compare/servers.js';
-import { serve, type Timing } from '../compare/subject.js';
-import { freePorts } from '../ports.js';
-import type { Question } from './member.js';
+import { Child } from '../child.ts';
+import { closeAtEnd, scratchOfProcess } from '../compare/servers.ts';
+import { serve, type Timing } from '../compare/subject.ts';
+import { freePorts } from '../ports.ts';
+import type { Question } from './member.ts';
 
 export type Setup = keyof typeof GROUPS;
 

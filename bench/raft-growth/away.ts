@@ -1,7 +1,7 @@
-import type { MeasuredCase } from '../harness.js';
-import type { LoadResult } from '../cluster/client.js';
-import { Cluster, type LoadOptions } from '../cluster/cluster.js';
-import type { ServerOptions } from '../cluster/server.js';
+import type { MeasuredCase } from '../harness.ts';
+import type { LoadResult } from '../cluster/client.ts';
+import { Cluster, type LoadOptions } from '../cluster/cluster.ts';
+import type { ServerOptions } from '../cluster/server.ts';
 
 const LOAD = { clients: 64, connections: 8, valueBytes: 128 };
 /** A heavier load, used only to write the entries quickly. */

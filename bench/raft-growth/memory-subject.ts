@@ -9,7 +9,7 @@ import type { CommittedCommand, StateMachine } from 'quorate/host';
 import { RaftNode } from 'quorate/raft';
 import { openFileJournal } from 'quorate/storage/file';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { answer } from '../child.js';
+import { answer } from '../child.ts';
 
 /** The parameters of a run. */
 export interface MemoryQuestion {

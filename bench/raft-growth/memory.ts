@@ -1,7 +1,7 @@
-import type { MeasuredCase } from '../harness.js';
-import { Child } from '../child.js';
-import { Scratch } from '../cluster/scratch.js';
-import type { MemoryAnswer, MemoryQuestion, MemorySample } from './memory-subject.js';
+import type { MeasuredCase } from '../harness.ts';
+import { Child } from '../child.ts';
+import { Scratch } from '../cluster/scratch.ts';
+import type { MemoryAnswer, MemoryQuestion, MemorySample } from './memory-subject.ts';
 
 const SAMPLES = 10;
 const VALUE_BYTES = 128;

@@ -1,6 +1,6 @@
-import type { Case } from '../harness.js';
-import type { LoadResult } from '../cluster/client.js';
-import { Cluster } from '../cluster/cluster.js';
+import type { Case } from '../harness.ts';
+import type { LoadResult } from '../cluster/client.ts';
+import { Cluster } from '../cluster/cluster.ts';
 
 const SIZES = [3, 5, 7, 9];
 const VALUES = [

@@ -1,10 +1,10 @@
 // The child process that fills a store of three members, and times puts and snapshots.
 import { setTimeout } from 'node:timers/promises';
 import { connectStore } from 'quorate/coordination/node';
-import { Cluster } from '../cluster/cluster.js';
-import { atEnd, closeAtEnd } from '../compare/servers.js';
-import { closedLoop, serve, type Load, type Timing } from '../compare/subject.js';
-import { median, quantile } from '../statistics.js';
+import { Cluster } from '../cluster/cluster.ts';
+import { atEnd, closeAtEnd } from '../compare/servers.ts';
+import { closedLoop, serve, type Load, type Timing } from '../compare/subject.ts';
+import { median, quantile } from '../statistics.ts';
 
 const VALUE = 'v'.repeat(128);
 const PUT_INTERVAL_MS = 5;

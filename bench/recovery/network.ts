@@ -1,4 +1,4 @@
-import { Relay } from '../../test/support/relay.js';
+import { Relay } from '../../test/support/relay.ts';
 
 /**
  * A loopback network that can be partitioned. Connections stay open, and data waits until the partition heals, as in

@@ -3,9 +3,9 @@ import { EventEmitter, once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { connectStore } from 'quorate/coordination/node';
-import { freePorts } from '../ports.js';
-import type { MemberOptions } from './member.js';
-import { ELECTION_MS, READY_TIMEOUT_MS, type TrialEnvironment, type Subject } from './trial.js';
+import { freePorts } from '../ports.ts';
+import type { MemberOptions } from './member.ts';
+import { ELECTION_MS, READY_TIMEOUT_MS, type TrialEnvironment, type Subject } from './trial.ts';
 
 const IDS = ['a', 'b', 'c'];
 const MEMBER = fileURLToPath(new URL('./member.ts', import.meta.url));

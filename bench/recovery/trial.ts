@@ -1,8 +1,8 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
-import type { Scratch } from '../cluster/scratch.js';
-import type { Network } from './network.js';
+import type { Scratch } from '../cluster/scratch.ts';
+import type { Network } from './network.ts';
 
 /** The election timeout of all stores. The heartbeat interval is a tenth of this. */
 export const ELECTION_MS = 500;

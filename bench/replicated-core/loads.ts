@@ -1,5 +1,5 @@
 import { getHeapStatistics } from 'node:v8';
-import { Cluster, type LogMachineFactory } from './cluster.js';
+import { Cluster, type LogMachineFactory } from './cluster.ts';
 
 /*
  * Measures the pure cost of log replication: three machines with default options in one process, with in-memory

@@ -1,7 +1,7 @@
 /** Measures Raft in a separate process. */
-import { answer } from '../child.js';
-import { LOADS, measureBytes, measureSpeed, MEMORY } from './loads.js';
-import { bootstrapRaft } from './raft.js';
+import { answer } from '../child.ts';
+import { LOADS, measureBytes, measureSpeed, MEMORY } from './loads.ts';
+import { bootstrapRaft } from './raft.ts';
 
 /** The measurement to run. */
 export interface CoreQuestion {

@@ -2,9 +2,9 @@
  * Measures one policy, ours or a peer's. Each policy runs in its own process, as in a real program: otherwise shared
  * call sites would become polymorphic and slow every policy down.
  */
-import { answer } from '../child.js';
-import { keep } from '../harness.js';
-import { liveBytes } from '../memory.js';
+import { answer } from '../child.ts';
+import { keep } from '../harness.ts';
+import { liveBytes } from '../memory.ts';
 
 /** The measurement to run. */
 export interface Question {

@@ -1,6 +1,6 @@
 import { openRequests } from 'quorate/host';
-import type { Contender } from './contender.js';
-import { openClient, openServer } from './transport.js';
+import type { Contender } from './contender.ts';
+import { openClient, openServer } from './transport.ts';
 
 /** `openRequests` alone: without names, types, checks or metadata. */
 export const bare: Contender = {

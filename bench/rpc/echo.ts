@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
-import type { Contender } from './contender.js';
+import type { Contender } from './contender.ts';
 
 /** The lower bound for a call: a plain TCP echo. Response bytes are counted but not parsed. */
 export const echo: Contender = {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Pool } from 'undici';
-import type { Contender } from './contender.js';
+import type { Contender } from './contender.ts';
 
 /** `node:http`, and undici with 64 connections. */
 export const http: Contender = {

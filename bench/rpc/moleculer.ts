@@ -1,6 +1,6 @@
 import { ServiceBroker } from 'moleculer';
-import { freePort } from '../ports.js';
-import type { Contender } from './contender.js';
+import { freePort } from '../ports.ts';
+import type { Contender } from './contender.ts';
 
 /** Moleculer over its TCP transporter, with UDP discovery disabled. */
 function broker(nodeID: string, options: object): ServiceBroker {

@@ -1,6 +1,6 @@
-import { Child } from '../child.js';
-import { CURRENT_BUILD } from '../compare/builds.js';
-import type { RpcLoadResult, ContenderName, Question } from './subject.js';
+import { Child } from '../child.ts';
+import { CURRENT_BUILD } from '../compare/builds.ts';
+import type { RpcLoadResult, ContenderName, Question } from './subject.ts';
 
 const program = new URL('./subject.ts', import.meta.url);
 

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
-import { CHUNK_BYTES, type Contender } from './contender.js';
+import { CHUNK_BYTES, type Contender } from './contender.ts';
 
 /** A plain socket: the client sends the number of chunks to stream. */
 export const socket: Contender = {

@@ -1,20 +1,20 @@
-import { answer } from '../child.js';
-import type { Connection, Contender } from './contender.js';
+import { answer } from '../child.ts';
+import type { Connection, Contender } from './contender.ts';
 
 /** Each process loads only its own contender, because unused code would slow down garbage collection. */
 const contenders = {
-  typed: async () => (await import('./typed.js')).typed,
-  bare: async () => (await import('./bare.js')).bare,
-  grpc: async () => (await import('./grpc.js')).grpc,
-  http: async () => (await import('./http.js')).http,
-  moleculer: async () => (await import('./moleculer.js')).moleculer,
-  echo: async () => (await import('./echo.js')).echo,
-  socket: async () => (await import('./socket.js')).socket,
-  ours: async () => (await import('../grpc/ours.js')).ours,
-  grpcJs: async () => (await import('../grpc/grpc-js.js')).grpcJs,
-  page: async () => (await import('../grpc/large.js')).page,
-  batch: async () => (await import('../grpc/large.js')).batch,
-  etcd3: async () => (await import('../grpc/etcd3.js')).etcd3,
+  typed: async () => (await import('./typed.ts')).typed,
+  bare: async () => (await import('./bare.ts')).bare,
+  grpc: async () => (await import('./grpc.ts')).grpc,
+  http: async () => (await import('./http.ts')).http,
+  moleculer: async () => (await import('./moleculer.ts')).moleculer,
+  echo: async () => (await import('./echo.ts')).echo,
+  socket: async () => (await import('./socket.ts')).socket,
+  ours: async () => (await import('../grpc/ours.ts')).ours,
+  grpcJs: async () => (await import('../grpc/grpc-js.ts')).grpcJs,
+  page: async () => (await import('../grpc/large.ts')).page,
+  batch: async () => (await import('../grpc/large.ts')).batch,
+  etcd3: async () => (await import('../grpc/etcd3.ts')).etcd3,
 } satisfies Record<string, () => Promise<Contender>>;
 
 /** The name of a {@link Contender}. */

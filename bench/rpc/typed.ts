@@ -1,7 +1,7 @@
 import type { StandardSchema } from 'quorate/core';
 import { defineService, implement, method, rpcClient, rpcServer, type, type CommonMiddleware } from 'quorate/rpc';
-import { CHUNK_BYTES, type Contender } from './contender.js';
-import { openClient, openServer } from './transport.js';
+import { CHUNK_BYTES, type Contender } from './contender.ts';
+import { openClient, openServer } from './transport.ts';
 
 const shortText: StandardSchema<string> = {
   '~standard': {

@@ -3,9 +3,9 @@ import { Redis } from 'ioredis';
 import { RedisRateLimiter, SqlRateLimiter } from 'quorate/resilience';
 import { postgresDatabase } from 'quorate/sql';
 import { RateLimiterPostgres, RateLimiterRedis } from 'rate-limiter-flexible';
-import { startRedis } from '../../test/support/servers/redis.js';
-import { atEnd, durablePostgres, stopAtEnd, createPool } from '../compare/servers.js';
-import { closedLoop, serve } from '../compare/subject.js';
+import { startRedis } from '../../test/support/servers/redis.ts';
+import { atEnd, durablePostgres, stopAtEnd, createPool } from '../compare/servers.ts';
+import { closedLoop, serve } from '../compare/subject.ts';
 
 export type Setup = keyof typeof LIMITERS;
 

@@ -1,6 +1,6 @@
 // A single-member cluster that writes a large stream, or restarts with one.
 import { openStreams, type OpenStreamsOptions } from 'quorate/stream/node';
-import { answer } from '../child.js';
+import { answer } from '../child.ts';
 
 export interface Question {
   readonly options: OpenStreamsOptions;

@@ -3,7 +3,7 @@ import pg from 'pg';
 import { postgresDatabase } from 'quorate/sql';
 import { Aggregate, type Streams } from 'quorate/stream';
 import { sqlStreams } from 'quorate/stream/sql';
-import type { MeasuredCase } from '../harness.js';
+import type { MeasuredCase } from '../harness.ts';
 
 const COMMANDS = 100;
 const GROUPS = 6;

@@ -8,12 +8,12 @@ import { connectNatsStreams } from 'quorate/stream/nats';
 import { connectStreams } from 'quorate/stream/node';
 import { connectRedisStreams } from 'quorate/stream/redis';
 import { connectPostgresStreams } from 'quorate/stream/sql';
-import { startNatsWith } from '../../test/support/servers/nats.js';
-import { until } from '../../test/support/until.js';
-import { atEnd, closeAtEnd, durablePostgres, durableRedis, stopAtEnd, startMembers } from '../compare/servers.js';
-import { closedLoop, serve } from '../compare/subject.js';
-import { keep } from '../harness.js';
-import { freePorts } from '../ports.js';
+import { startNatsWith } from '../../test/support/servers/nats.ts';
+import { until } from '../../test/support/until.ts';
+import { atEnd, closeAtEnd, durablePostgres, durableRedis, stopAtEnd, startMembers } from '../compare/servers.ts';
+import { closedLoop, serve } from '../compare/subject.ts';
+import { keep } from '../harness.ts';
+import { freePorts } from '../ports.ts';
 
 export type Setup = keyof typeof CONTENDERS;
 

@@ -1,10 +1,10 @@
-import type { Setup } from '../app/subject.js';
-import { builds, compare } from '../compare/contender.js';
-import type { Suite } from '../harness.js';
+import type { Setup } from '../app/subject.ts';
+import { builds, compare } from '../compare/contender.ts';
+import type { Suite } from '../harness.ts';
 
 /* Each part of `openApp` with 64 callers, on one member in the callers' process and on PostgreSQL. */
 
-export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
+export { SHORT_ROUNDS as defaults } from '../compare/contender.ts';
 
 const program = new URL('../app/subject.ts', import.meta.url);
 

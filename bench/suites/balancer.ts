@@ -1,7 +1,7 @@
-import type { Question } from '../balancer/subject.js';
-import { Child } from '../child.js';
-import type { Case, Suite } from '../harness.js';
-import { peer } from '../peers.js';
+import type { Question } from '../balancer/subject.ts';
+import { Child } from '../child.ts';
+import type { Case, Suite } from '../harness.ts';
+import { peer } from '../peers.ts';
 
 /*
  * Measures a balancer's CPU time per request (`pick` plus `done`), with two requests per node in flight that complete

@@ -1,7 +1,7 @@
-import type { Question } from '../cache/subject.js';
-import { Child } from '../child.js';
-import type { Case, Suite } from '../harness.js';
-import { peer } from '../peers.js';
+import type { Question } from '../cache/subject.ts';
+import { Child } from '../child.ts';
+import type { Case, Suite } from '../harness.ts';
+import { peer } from '../peers.ts';
 
 /*
  * Measures a hit and an evicting write, with 10,000 entries and 16-character keys. Every cache uses a `Map`, so a plain

@@ -2,8 +2,8 @@ import { openStoreClient, openStoreReplica } from 'quorate/coordination/embedded
 import type { CoordinationStore } from 'quorate/coordination';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import type { Case, Suite } from '../harness.js';
-import { liveMemory } from '../memory.js';
+import type { Case, Suite } from '../harness.ts';
+import { liveMemory } from '../memory.ts';
 
 /*
  * Measures memory and CPU time per watch and per session, for a member and its client in one process. Growth is linear

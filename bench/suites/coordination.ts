@@ -1,14 +1,14 @@
-import { builds, compare, Contender } from '../compare/contender.js';
-import type { Setup } from '../coordination/subject.js';
-import type { Suite } from '../harness.js';
-import { Etcd } from '../peers/etcd-load/run.js';
+import { builds, compare, Contender } from '../compare/contender.ts';
+import type { Setup } from '../coordination/subject.ts';
+import type { Suite } from '../harness.ts';
+import { Etcd } from '../peers/etcd-load/run.ts';
 
 /*
  * Puts of 128 bytes, and uncontended locks: on three embedded members compared with etcd, and in both stores on
  * PostgreSQL.
  */
 
-export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
+export { SHORT_ROUNDS as defaults } from '../compare/contender.ts';
 
 const program = new URL('../coordination/subject.ts', import.meta.url);
 

@@ -2,12 +2,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Estimate } from 'quorate/testing';
-import { drawDetectors } from '../../docs/pictures/draw-detectors.js';
-import { formatTable } from '../../scripts/bench/table.js';
-import { analytic, methods, rows, type Method } from '../detector/chen-simulation.js';
-import { bertier, contenders } from '../detector/contenders.js';
-import { WAN_TRACES, Comparison, TARGETS, type Replay, type PooledResult } from '../detector/quality.js';
-import { DEFAULTS, type Case, type Report, type Suite } from '../harness.js';
+import { drawDetectors } from '../../docs/pictures/draw-detectors.ts';
+import { formatTable } from '../../scripts/bench/table.ts';
+import { analytic, methods, rows, type Method } from '../detector/chen-simulation.ts';
+import { bertier, contenders } from '../detector/contenders.ts';
+import { WAN_TRACES, Comparison, TARGETS, type Replay, type PooledResult } from '../detector/quality.ts';
+import { DEFAULTS, type Case, type Report, type Suite } from '../harness.ts';
 
 /*
  * Compares the frequency and duration of false positives, and the detection time, on identical traces: two WAN traces

@@ -1,7 +1,7 @@
-import { Child } from '../child.js';
-import type { Question } from '../detector/speed-subject.js';
-import type { Case, Suite } from '../harness.js';
-import { peer } from '../peers.js';
+import { Child } from '../child.ts';
+import type { Question } from '../detector/speed-subject.ts';
+import type { Case, Suite } from '../harness.ts';
+import { peer } from '../peers.ts';
 
 /*
  * Measures the cost of a heartbeat and of each query method, with full default windows. Also measures a detector's size

@@ -1,9 +1,9 @@
-import { CURRENT_BUILD, otherBuilds } from '../compare/builds.js';
-import { startEtcd, startStore } from '../grpc/stores.js';
-import type { Case, Suite } from '../harness.js';
-import { peer } from '../peers.js';
-import { etcdName } from '../peers/etcd-load/run.js';
-import { Pair, serverOf } from '../rpc/pair.js';
+import { CURRENT_BUILD, otherBuilds } from '../compare/builds.ts';
+import { startEtcd, startStore } from '../grpc/stores.ts';
+import type { Case, Suite } from '../harness.ts';
+import { peer } from '../peers.ts';
+import { etcdName } from '../peers/etcd-load/run.ts';
+import { Pair, serverOf } from '../rpc/pair.ts';
 
 const CONCURRENCY = 64;
 

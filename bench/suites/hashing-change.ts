@@ -1,10 +1,10 @@
-import { builds, compare } from '../compare/contender.js';
-import type { Suite } from '../harness.js';
-import type { Setup } from '../hashing/change-subject.js';
+import { builds, compare } from '../compare/contender.ts';
+import type { Suite } from '../harness.ts';
+import type { Setup } from '../hashing/change-subject.ts';
 
 /* The time to replace one node of a ring and look up a key. That lookup rebuilds the ring's 1.6 million points. */
 
-export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
+export { SHORT_ROUNDS as defaults } from '../compare/contender.ts';
 
 const program = new URL('../hashing/change-subject.ts', import.meta.url);
 

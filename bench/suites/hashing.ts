@@ -1,9 +1,9 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import type { Case, Suite } from '../harness.js';
-import type { Answer, Question } from '../hashing/subject.js';
-import { peer } from '../peers.js';
+import type { Case, Suite } from '../harness.ts';
+import type { Answer, Question } from '../hashing/subject.ts';
+import { peer } from '../peers.ts';
 
 /* Measures lookups of 65,536 distinct 16-character keys, and the build time. Rings have 160 virtual nodes per node. */
 const COUNTS = [10, 100, 1000];

@@ -1,6 +1,6 @@
-import { Child } from '../child.js';
-import type { Case, Suite, Unit } from '../harness.js';
-import type { Question } from '../heartbeats/subject.js';
+import { Child } from '../child.ts';
+import type { Case, Suite, Unit } from '../harness.ts';
+import type { Question } from '../heartbeats/subject.ts';
 
 /*
  * With 100,000 peers, measures the cost of receiving a heartbeat (including the monitor's timers), the cost of sending

@@ -1,8 +1,8 @@
 import { nanoid } from 'nanoid';
 import { compareGpids, formatGpid, messageIds, parseGpid, parseMessageId, type Gpid } from 'quorate/id';
 import { v4, v7 } from 'uuid';
-import { keep, type Suite, type TimedCase } from '../harness.js';
-import { peer } from '../peers.js';
+import { keep, type Suite, type TimedCase } from '../harness.ts';
+import { peer } from '../peers.ts';
 
 const gpid: Gpid = { ip: '10.0.0.7', port: 4100, startTimeUs: 1_700_000_000_123_456, pid: 4242 };
 const gpid6: Gpid = { ...gpid, ip: '2001:db8::7' };

@@ -1,10 +1,10 @@
 import { tracingChannel } from 'node:diagnostics_channel';
 import { setTimeout } from 'node:timers/promises';
 import { doubling, Histogram, systemClock } from 'quorate/core';
-import { CLIENTS } from '../cluster/cases.js';
-import { Cluster } from '../cluster/cluster.js';
-import { TOKEN } from '../cluster/inspected.js';
-import { keep, type Case, type Suite } from '../harness.js';
+import { CLIENTS } from '../cluster/cases.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import { TOKEN } from '../cluster/inspected.ts';
+import { keep, type Case, type Suite } from '../harness.ts';
 
 /*
  * Measures the share of the leader's CPU time that inspection and metrics use in `raft-cluster`. Throughput is too

@@ -1,8 +1,8 @@
-import { postgresUrl, startPostgres } from '../../test/support/servers/postgres.js';
-import { startRedis } from '../../test/support/servers/redis.js';
-import { Child } from '../child.js';
-import type { MeasuredCase, Suite, Unit } from '../harness.js';
-import type { Question } from '../jobs/backlog.js';
+import { postgresUrl, startPostgres } from '../../test/support/servers/postgres.ts';
+import { startRedis } from '../../test/support/servers/redis.ts';
+import { Child } from '../child.ts';
+import type { MeasuredCase, Suite, Unit } from '../harness.ts';
+import type { Question } from '../jobs/backlog.ts';
 
 /* The cost of a claim with a thousand waiting jobs, and with a million (or `$JOBS`). Measured once, without fsync. */
 

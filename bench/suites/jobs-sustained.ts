@@ -1,7 +1,7 @@
-import { builds, compare, Contender } from '../compare/contender.js';
-import { SAME_BUILD, type Suite } from '../harness.js';
-import type { Setup } from '../jobs/subject.js';
-import { peer } from '../peers.js';
+import { builds, compare, Contender } from '../compare/contender.ts';
+import { SAME_BUILD, type Suite } from '../harness.ts';
+import type { Setup } from '../jobs/subject.ts';
+import { peer } from '../peers.ts';
 
 /*
  * A minute of adding and handling jobs on PostgreSQL, so that retention, dead rows and autovacuum are part of the rate.

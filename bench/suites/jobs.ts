@@ -1,15 +1,15 @@
-import { builds, compare, Contender, type Workload } from '../compare/contender.js';
-import type { Suite } from '../harness.js';
-import type { LoadName } from '../jobs/loads.js';
-import type { Setup } from '../jobs/subject.js';
-import { peer } from '../peers.js';
+import { builds, compare, Contender, type Workload } from '../compare/contender.ts';
+import type { Suite } from '../harness.ts';
+import type { LoadName } from '../jobs/loads.ts';
+import type { Setup } from '../jobs/subject.ts';
+import { peer } from '../peers.ts';
 
 /*
  * Jobs of 128 bytes with empty handlers, 64 at a time. Every write waits for an fsync, and a job is done once its
  * completion is committed. Each contender adds and handles its jobs in one process.
  */
 
-export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
+export { SHORT_ROUNDS as defaults } from '../compare/contender.ts';
 
 const WORK: Workload<LoadName> = { load: 'work', perSecond: 10_000 };
 const LATENCY: Workload<LoadName> = { load: 'from add to an idle handler', perSecond: 60, unit: 'ms' };

@@ -1,7 +1,7 @@
 import type { Journal } from 'quorate/core';
 import { openFileJournal, type FileJournal } from 'quorate/storage/file';
-import { Scratch } from '../cluster/scratch.js';
-import type { Case, Suite } from '../harness.js';
+import { Scratch } from '../cluster/scratch.ts';
+import type { Case, Suite } from '../harness.ts';
 
 /* Measures a file journal with 128-byte records: closed-loop appends, and startup with 500,000 records. */
 

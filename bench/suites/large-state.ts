@@ -1,7 +1,7 @@
-import { Child } from '../child.js';
-import { Scratch } from '../cluster/scratch.js';
-import type { MeasuredCase, Suite } from '../harness.js';
-import type { LargeStateAnswer, LargeStateQuestion } from '../large-state/subject.js';
+import { Child } from '../child.ts';
+import { Scratch } from '../cluster/scratch.ts';
+import type { MeasuredCase, Suite } from '../harness.ts';
+import type { LargeStateAnswer, LargeStateQuestion } from '../large-state/subject.ts';
 
 /*
  * Measures writing a large snapshot under load, and starting from it. `KEYS` and `VALUE_BYTES` set the size of the

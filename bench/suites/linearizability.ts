@@ -7,9 +7,9 @@ import {
   type History,
   type SequentialModel,
 } from 'quorate/testing';
-import type { Case, Suite } from '../harness.js';
-import { simulateHistory } from '../histories.js';
-import { casRegister, keyValue, lock, queue, type HistoryWorkload } from '../subjects.js';
+import type { Case, Suite } from '../harness.ts';
+import { simulateHistory } from '../histories.ts';
+import { casRegister, keyValue, lock, queue, type HistoryWorkload } from '../subjects.ts';
 
 const HISTORIES = 100;
 const OPERATIONS = 100;

@@ -1,6 +1,6 @@
-import { Child } from '../child.js';
-import type { Case, Suite } from '../harness.js';
-import type { LargeCrash } from '../membership/large.js';
+import { Child } from '../child.ts';
+import type { Case, Suite } from '../harness.ts';
+import type { LargeCrash } from '../membership/large.ts';
 
 /*
  * One member of a large group crashes, on virtual time. Member lists take 60 bytes per pair of members, so 10,000

@@ -1,5 +1,5 @@
-import type { Case, Suite } from '../harness.js';
-import { casesOf, quantile, sum, type Figure } from '../membership/figures.js';
+import type { Case, Suite } from '../harness.ts';
+import { casesOf, quantile, sum, type Figure } from '../membership/figures.ts';
 import {
   BLOCKED_MS,
   blockRepeatedly,
@@ -11,7 +11,7 @@ import {
   type Configuration,
   type Latencies,
   type IntervalResult,
-} from '../membership/lifeguard.js';
+} from '../membership/lifeguard.ts';
 
 /*
  * Reproduces tables IV to VII of the Lifeguard paper. A round runs each pair of durations once, with varying numbers of

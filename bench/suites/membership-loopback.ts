@@ -1,6 +1,6 @@
-import type { Case, Suite } from '../harness.js';
-import { measureLoopback, type LoopbackGroup } from '../membership/loopback.js';
-import { memberlist } from '../peers/memberlist/run.js';
+import type { Case, Suite } from '../harness.ts';
+import { measureLoopback, type LoopbackGroup } from '../membership/loopback.ts';
+import { memberlist } from '../peers/memberlist/run.ts';
 
 /*
  * Compares a group on real sockets in one process with memberlist. Both use memberlist's LAN defaults. A round takes

@@ -1,5 +1,5 @@
-import type { Suite } from '../harness.js';
-import { casesOf, mean, quantile, type Figure } from '../membership/figures.js';
+import type { Suite } from '../harness.ts';
+import { casesOf, mean, quantile, type Figure } from '../membership/figures.ts';
 import {
   busiestBytes,
   detectionMs,
@@ -8,7 +8,7 @@ import {
   serfSpreadMs,
   spreadMs,
   type Setting,
-} from '../membership/serf.js';
+} from '../membership/serf.ts';
 
 /* Compares simulated groups with default options against Serf's convergence simulator, at the same size and loss. */
 

@@ -1,6 +1,6 @@
-import type { Case, Suite } from '../harness.js';
-import { casesOf, mean, quantile, sum } from '../membership/figures.js';
-import { SimulatedGroup } from '../membership/group.js';
+import type { Case, Suite } from '../harness.ts';
+import { casesOf, mean, quantile, sum } from '../membership/figures.ts';
+import { SimulatedGroup } from '../membership/group.ts';
 import {
   expectedPeriodsToDetect,
   measureLoss,
@@ -8,7 +8,7 @@ import {
   periodsToDetect,
   periodsToInfect,
   measureIdle,
-} from '../membership/swim.js';
+} from '../membership/swim.ts';
 
 /*
  * Simulations in virtual time: the SWIM paper's experiments compared with its formulas, and 1,000 members joining at

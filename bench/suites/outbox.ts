@@ -1,8 +1,8 @@
 import { Outbox, type Query, type SqlDialect } from 'quorate/transaction';
-import { availableDialects, startDatabase, type DatabaseHost } from '../../test/services/transaction/databases.js';
-import type { Suite, TimedCase } from '../harness.js';
-import { HandWrittenProtocols } from '../transaction/by-hand.js';
-import { takeTurns, withFloor, type Ratios } from '../transaction/turns.js';
+import { availableDialects, startDatabase, type DatabaseHost } from '../../test/services/transaction/databases.ts';
+import type { Suite, TimedCase } from '../harness.ts';
+import { HandWrittenProtocols } from '../transaction/by-hand.ts';
+import { takeTurns, withFloor, type Ratios } from '../transaction/turns.ts';
 
 /*
  * Measures the overhead of an outbox message. A transaction that debits an account and inserts an order is compared

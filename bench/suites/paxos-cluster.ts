@@ -1,6 +1,6 @@
-import { sideBySide } from '../cluster/cases.js';
-import { Cluster } from '../cluster/cluster.js';
-import type { Suite } from '../harness.js';
+import { sideBySide } from '../cluster/cases.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import type { Suite } from '../harness.ts';
 
 /* Runs the `raft-cluster` load on Multi-Paxos, side by side with our Raft. */
 const suite: Suite = async () => {

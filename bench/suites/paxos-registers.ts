@@ -7,7 +7,7 @@ import { RegisterNode } from 'quorate/paxos';
 import { initialRegisterState, RegisterMachine, replayRegister } from 'quorate/paxos/core';
 import { openFileJournal } from 'quorate/storage/file';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import type { Case, Suite } from '../harness.js';
+import type { Case, Suite } from '../harness.ts';
 
 /*
  * Measures the pure protocol cost, like `raft-core`: three machines with default options in one process, with in-memory

@@ -1,10 +1,10 @@
 import { openStore } from 'quorate/coordination/node';
-import { sideBySide } from '../cluster/cases.js';
-import { Cluster } from '../cluster/cluster.js';
-import { Scratch } from '../cluster/scratch.js';
-import type { Backups } from '../cluster/server.js';
-import type { Suite } from '../harness.js';
-import { freePort } from '../ports.js';
+import { sideBySide } from '../cluster/cases.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import { Scratch } from '../cluster/scratch.ts';
+import type { Backups } from '../cluster/server.ts';
+import type { Suite } from '../harness.ts';
+import { freePort } from '../ports.ts';
 
 /*
  * Runs the `raft-cluster` load on a primary with one synchronous backup, compared with the other modes and with our

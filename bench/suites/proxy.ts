@@ -1,11 +1,11 @@
-import { Child } from '../child.js';
-import { otherBuilds } from '../compare/builds.js';
-import type { Case, Suite } from '../harness.js';
-import { peer } from '../peers.js';
-import type { Question } from '../proxy/fetching.js';
-import { Load } from '../proxy/load.js';
-import { nginxVersion, startNginx, startNode, type ListeningProcess } from '../proxy/process.js';
-import { median } from '../statistics.js';
+import { Child } from '../child.ts';
+import { otherBuilds } from '../compare/builds.ts';
+import type { Case, Suite } from '../harness.ts';
+import { peer } from '../peers.ts';
+import type { Question } from '../proxy/fetching.ts';
+import { Load } from '../proxy/load.ts';
+import { nginxVersion, startNginx, startNode, type ListeningProcess } from '../proxy/process.ts';
+import { median } from '../statistics.ts';
 
 /*
  * Compares single-process reverse proxies in front of one server with small responses, using 64 closed-loop

@@ -1,9 +1,9 @@
-import type { Suite } from '../harness.js';
-import { Etcd } from '../peers/etcd-load/run.js';
-import { restartable, sideBySide } from '../cluster/cases.js';
-import { Cluster } from '../cluster/cluster.js';
-import { direct } from '../cluster/route.js';
-import { CURRENT_BUILD, otherBuilds } from '../compare/builds.js';
+import type { Suite } from '../harness.ts';
+import { Etcd } from '../peers/etcd-load/run.ts';
+import { restartable, sideBySide } from '../cluster/cases.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import { direct } from '../cluster/route.ts';
+import { CURRENT_BUILD, otherBuilds } from '../compare/builds.ts';
 
 /*
  * A cluster as users run it: three processes with default options, TCP, journals with fsync on a real disk. A fourth

@@ -1,8 +1,8 @@
-import { Child } from '../child.js';
-import type { Case, MeasuredCase, Suite } from '../harness.js';
-import { etcdRaft, type EtcdRaft } from '../peers/etcd-raft/run.js';
-import { ENTRIES, LOADS, measureAllocationRate } from '../replicated-core/loads.js';
-import type { CoreQuestion } from '../replicated-core/subject.js';
+import { Child } from '../child.ts';
+import type { Case, MeasuredCase, Suite } from '../harness.ts';
+import { etcdRaft, type EtcdRaft } from '../peers/etcd-raft/run.ts';
+import { ENTRIES, LOADS, measureAllocationRate } from '../replicated-core/loads.ts';
+import type { CoreQuestion } from '../replicated-core/subject.ts';
 
 const suite: Suite = async () => {
   const peer = await etcdRaft(ENTRIES);

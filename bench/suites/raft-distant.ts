@@ -1,7 +1,7 @@
-import { builds, compare, Contender } from '../compare/contender.js';
-import type { Suite } from '../harness.js';
-import { Etcd } from '../peers/etcd-load/run.js';
-import type { Setup } from '../raft-distant/subject.js';
+import { builds, compare, Contender } from '../compare/contender.ts';
+import type { Suite } from '../harness.ts';
+import { Etcd } from '../peers/etcd-load/run.ts';
+import type { Setup } from '../raft-distant/subject.ts';
 
 /*
  * Three members with a round trip of 50 ms between them: a plain Raft log and the store, each compared with etcd behind

@@ -1,7 +1,7 @@
-import type { Suite } from '../harness.js';
-import { catchUpCases } from '../raft-growth/away.js';
-import { memoryCases } from '../raft-growth/memory.js';
-import { nodeCases } from '../raft-growth/nodes.js';
+import type { Suite } from '../harness.ts';
+import { catchUpCases } from '../raft-growth/away.ts';
+import { memoryCases } from '../raft-growth/memory.ts';
+import { nodeCases } from '../raft-growth/nodes.ts';
 
 /*
  * Measures how a cluster scales with node count and value size (64 clients and real processes, as in `raft-cluster`),

@@ -1,5 +1,5 @@
-import { builds, compare } from '../compare/contender.js';
-import type { Suite } from '../harness.js';
+import { builds, compare } from '../compare/contender.ts';
+import type { Suite } from '../harness.ts';
 
 /*
  * A store of three members holds 300,000 keys of 128 bytes, or `KEYS`, and gets 200 puts per second in an open loop.

@@ -1,10 +1,10 @@
-import { Scratch } from '../cluster/scratch.js';
-import type { MeasuredCase, Suite } from '../harness.js';
-import { startEtcd } from '../peers/etcd-recovery/run.js';
-import { Network } from '../recovery/network.js';
-import { startStore } from '../recovery/store.js';
-import { FAULTS, runTrial, type Fault, type Subject, type RecoveryTimes } from '../recovery/trial.js';
-import { median } from '../statistics.js';
+import { Scratch } from '../cluster/scratch.ts';
+import type { MeasuredCase, Suite } from '../harness.ts';
+import { startEtcd } from '../peers/etcd-recovery/run.ts';
+import { Network } from '../recovery/network.ts';
+import { startStore } from '../recovery/store.ts';
+import { FAULTS, runTrial, type Fault, type Subject, type RecoveryTimes } from '../recovery/trial.ts';
+import { median } from '../statistics.ts';
 
 /*
  * Measures the time from killing or freezing the leader, or from healing a partition, to the first acknowledged write

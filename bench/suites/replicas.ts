@@ -1,7 +1,7 @@
 import { systemClock } from 'quorate/core';
 import { openReplicaRouter } from 'quorate/replicas';
 import { Database } from 'quorate/sql';
-import { keep, type MeasuredCase, type Suite, type TimedCase } from '../harness.js';
+import { keep, type MeasuredCase, type Suite, type TimedCase } from '../harness.ts';
 
 /*
  * Measures the router's overhead per read, with a fake primary and two fake replicas that respond instantly. Subtract

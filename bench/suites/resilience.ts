@@ -1,7 +1,7 @@
-import { Child } from '../child.js';
-import type { Case, Suite } from '../harness.js';
-import { peer } from '../peers.js';
-import type { Question } from '../resilience/subject.js';
+import { Child } from '../child.ts';
+import type { Case, Suite } from '../harness.ts';
+import { peer } from '../peers.ts';
+import type { Question } from '../resilience/subject.ts';
 
 /*
  * Measures the CPU time that policies add to a successful empty call:

@@ -1,8 +1,8 @@
-import { otherBuilds } from '../compare/builds.js';
-import type { Case, Suite } from '../harness.js';
-import { peer } from '../peers.js';
-import { Pair, serverOf } from '../rpc/pair.js';
-import type { ContenderName } from '../rpc/subject.js';
+import { otherBuilds } from '../compare/builds.ts';
+import type { Case, Suite } from '../harness.ts';
+import { peer } from '../peers.ts';
+import { Pair, serverOf } from '../rpc/pair.ts';
+import type { ContenderName } from '../rpc/subject.ts';
 
 /** CPU nanoseconds per call in both processes during the last load. */
 const costOf = ({ costNs }: Pair): number => costNs.client + costNs.server;

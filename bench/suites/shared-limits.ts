@@ -1,14 +1,14 @@
-import { builds, compare, Contender } from '../compare/contender.js';
-import type { Suite } from '../harness.js';
-import { peer } from '../peers.js';
-import type { Setup } from '../shared-limits/subject.js';
+import { builds, compare, Contender } from '../compare/contender.ts';
+import type { Suite } from '../harness.ts';
+import { peer } from '../peers.ts';
+import type { Setup } from '../shared-limits/subject.ts';
 
 /*
  * Distributed rate limiters, with one key and with 10,000. Both libraries use the same kind of client. All calls are
  * allowed, so each must reach the server. PostgreSQL has fsync on.
  */
 
-export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
+export { SHORT_ROUNDS as defaults } from '../compare/contender.ts';
 
 const program = new URL('../shared-limits/subject.ts', import.meta.url);
 

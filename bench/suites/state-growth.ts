@@ -4,9 +4,9 @@ import { defineState, map, openClient, openReplica, orderedMap } from 'quorate/s
 import { openFileJournal } from 'quorate/storage/file';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { Scratch } from '../cluster/scratch.js';
-import type { Case, Suite } from '../harness.js';
-import { StepProfiler } from '../large-state/steps.js';
+import { Scratch } from '../cluster/scratch.ts';
+import type { Case, Suite } from '../harness.ts';
+import { StepProfiler } from '../large-state/steps.ts';
 
 /*
  * Measures how a replicated state scales with watches and expiring entries. A member and its client share this process.

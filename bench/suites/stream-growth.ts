@@ -1,10 +1,10 @@
-import { postgresUrl, startPostgres } from '../../test/support/servers/postgres.js';
-import { Child } from '../child.js';
-import { Scratch } from '../cluster/scratch.js';
-import type { MeasuredCase, Suite } from '../harness.js';
-import { freePorts } from '../ports.js';
-import type { Answer, Question } from '../stream/large.js';
-import { statementCases } from '../stream/statements.js';
+import { postgresUrl, startPostgres } from '../../test/support/servers/postgres.ts';
+import { Child } from '../child.ts';
+import { Scratch } from '../cluster/scratch.ts';
+import type { MeasuredCase, Suite } from '../harness.ts';
+import { freePorts } from '../ports.ts';
+import type { Answer, Question } from '../stream/large.ts';
+import { statementCases } from '../stream/statements.ts';
 
 /* Measured once: a member with 1 GB (or `$GB`) of records, and the statements of consumer groups on PostgreSQL. */
 

@@ -1,7 +1,7 @@
-import { builds, compare, Contender } from '../compare/contender.js';
-import type { Suite } from '../harness.js';
-import { peer } from '../peers.js';
-import type { Setup } from '../stream/subject.js';
+import { builds, compare, Contender } from '../compare/contender.ts';
+import type { Suite } from '../harness.ts';
+import { peer } from '../peers.ts';
+import type { Setup } from '../stream/subject.ts';
 
 /*
  * Records of 128 bytes in one partition, compared with plain clients that store and read the same fields. Every write

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import type { Case, Suite } from '../harness.js';
-import { NGINX_STREAM, nginxVersion, startNginxStream, startNode, type ListeningProcess } from '../proxy/process.js';
+import type { Case, Suite } from '../harness.ts';
+import { NGINX_STREAM, nginxVersion, startNginxStream, startNode, type ListeningProcess } from '../proxy/process.ts';
 
 /*
  * Compares single-process TCP proxies in front of one echo server. Rates are per second of the proxy's CPU time. Linux

@@ -11,13 +11,13 @@ import {
   type Query,
   type SqlDialect,
 } from 'quorate/transaction';
-import { availableDialects, startDatabase, type DatabaseHost } from '../../test/services/transaction/databases.js';
-import type { MeasuredCase, Suite } from '../harness.js';
-import { liveMemory } from '../memory.js';
-import { HandWrittenProtocols } from '../transaction/by-hand.js';
-import { threeStepCases } from '../transaction/three-steps.js';
-import { takeTurns, withFloor, type Ratios, type Work } from '../transaction/turns.js';
-import { waitingCases } from '../transaction/waiting.js';
+import { availableDialects, startDatabase, type DatabaseHost } from '../../test/services/transaction/databases.ts';
+import type { MeasuredCase, Suite } from '../harness.ts';
+import { liveMemory } from '../memory.ts';
+import { HandWrittenProtocols } from '../transaction/by-hand.ts';
+import { threeStepCases } from '../transaction/three-steps.ts';
+import { takeTurns, withFloor, type Ratios, type Work } from '../transaction/turns.ts';
+import { waitingCases } from '../transaction/waiting.ts';
 
 /*
  * Measures a two-step transfer as a saga, with two-phase commit (XA), and with held transactions. The baselines are the

@@ -1,6 +1,6 @@
-import { sideBySide } from '../cluster/cases.js';
-import { Cluster } from '../cluster/cluster.js';
-import type { Suite } from '../harness.js';
+import { sideBySide } from '../cluster/cases.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import type { Suite } from '../harness.ts';
 
 /* The load of `raft-cluster` as commands of a replicated state, through eight sessions. */
 const suite: Suite = async () =>

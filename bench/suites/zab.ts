@@ -1,7 +1,7 @@
-import { sideBySide } from '../cluster/cases.js';
-import { Cluster } from '../cluster/cluster.js';
-import type { Case, Suite } from '../harness.js';
-import { ZooKeeper } from '../peers/zookeeper/run.js';
+import { sideBySide } from '../cluster/cases.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import type { Case, Suite } from '../harness.ts';
+import { ZooKeeper } from '../peers/zookeeper/run.ts';
 
 /*
  * Runs the `raft-cluster` load on Zab, compared with our Raft and, if installed, ZooKeeper. `docs/performance.md`

@@ -9,7 +9,7 @@ import {
   type PgPool,
   type SqliteHandle,
 } from 'quorate/transaction';
-import type { DatabaseHost } from '../../test/services/transaction/databases.js';
+import type { DatabaseHost } from '../../test/services/transaction/databases.ts';
 
 /*
  * Hand-written baselines that send each protocol's statements straight to the driver. The minimal variants (the floor)

@@ -1,6 +1,6 @@
 import type { Database } from 'quorate/transaction';
-import type { DatabaseHost } from '../../test/services/transaction/databases.js';
-import { intercept } from '../../test/services/transaction/intercept.js';
+import type { DatabaseHost } from '../../test/services/transaction/databases.ts';
+import { intercept } from '../../test/services/transaction/intercept.ts';
 
 /** Opens a database that counts statements and commits, including autocommitted writes. */
 export function openCountingDatabase(host: DatabaseHost): {

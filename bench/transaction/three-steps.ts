@@ -1,9 +1,9 @@
 import { DBOS } from '@dbos-inc/dbos-sdk';
 import { openCoordinator, saga, TransactionTable } from 'quorate/transaction';
-import type { DatabaseHost } from '../../test/services/transaction/databases.js';
-import type { MeasuredCase } from '../harness.js';
-import { peer } from '../peers.js';
-import { openCountingDatabase } from './counting.js';
+import type { DatabaseHost } from '../../test/services/transaction/databases.ts';
+import type { MeasuredCase } from '../harness.ts';
+import { peer } from '../peers.ts';
+import { openCountingDatabase } from './counting.ts';
 
 const STEPS = ['reserve', 'charge', 'ship'];
 const CONCURRENCY = 64;

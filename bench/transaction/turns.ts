@@ -1,5 +1,5 @@
-import type { MeasuredCase } from '../harness.js';
-import { median } from '../statistics.js';
+import type { MeasuredCase } from '../harness.ts';
+import { median } from '../statistics.ts';
 
 /** Runs one transaction. @param slot - the index of the concurrent caller */
 export type Work = (slot: number) => Promise<unknown>;

@@ -1,10 +1,10 @@
 import { setTimeout } from 'node:timers/promises';
 import { openCoordinator, saga, TransactionTable, type Database } from 'quorate/transaction';
-import type { DatabaseHost } from '../../test/services/transaction/databases.js';
-import type { MeasuredCase, Unit } from '../harness.js';
-import { liveMemory } from '../memory.js';
-import { openCountingDatabase } from './counting.js';
-import { measureRate, threeSteps } from './three-steps.js';
+import type { DatabaseHost } from '../../test/services/transaction/databases.ts';
+import type { MeasuredCase, Unit } from '../harness.ts';
+import { liveMemory } from '../memory.ts';
+import { openCountingDatabase } from './counting.ts';
+import { measureRate, threeSteps } from './three-steps.ts';
 
 const DAY_MS = 86_400_000;
 const SAMPLES = 21;

@@ -1,5 +1,5 @@
 import type { MarkdownRenderer } from 'vitepress';
-import { importPathOf, linkOf, modulesOf, type ApiItem } from './api-index.js';
+import { importPathOf, linkOf, modulesOf, type ApiItem } from './api-index.ts';
 
 interface Page {
   readonly frontmatter?: { readonly api?: readonly string[] };

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { defineConfig } from 'vitepress';
 import { slugify } from '../../scripts/guides/manual.js';
-import { searchEngine, searchOptions } from '../../scripts/site/search.js';
-import { readApiIndex } from './api-index.js';
-import { linkToApi } from './api-links.js';
-import { sidebars } from './sidebars.js';
+import { searchEngine, searchOptions } from '../../scripts/site/search.ts';
+import { readApiIndex } from './api-index.ts';
+import { linkToApi } from './api-links.ts';
+import { sidebars } from './sidebars.ts';
 
 /** The path under which the site is served, with a slash at both ends. */
 const base = process.env['SITE_BASE'] ?? '/';

@@ -1,6 +1,6 @@
 import type { DefaultTheme } from 'vitepress';
 import { sections } from '../../scripts/guides/manual.js';
-import { importPathOf, linkOf, modulesOf, type ApiItem } from './api-index.js';
+import { importPathOf, linkOf, modulesOf, type ApiItem } from './api-index.ts';
 
 const PROJECT = [
   { text: 'Performance', link: '/performance' },

@@ -8,8 +8,8 @@ import {
   SECONDS,
   type CacheLoadMode,
   type LoadSample,
-} from '../../test/traffic/cache/cold-cache.js';
-import { Picture } from './svg.js';
+} from '../../test/traffic/cache/cold-cache.ts';
+import { Picture } from './svg.ts';
 
 /** With colors that differ in lightness, too, and the second at which the name stands. */
 const LINES: readonly (readonly [CacheLoadMode, string, string, number])[] = [

@@ -2,7 +2,7 @@
  * Draws `detector-quality.svg`: how often detectors are wrong for how soon they detect.
  * Run: npm run bench -- detector-quality
  */
-import { Picture } from './svg.js';
+import { Picture } from './svg.ts';
 
 /** What one detector does over one network. */
 interface Curve {

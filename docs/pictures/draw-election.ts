@@ -15,7 +15,7 @@ import {
   type RaftRecord,
 } from 'quorate/raft';
 import { EventQueue } from 'quorate/testing';
-import { Picture } from './svg.js';
+import { Picture } from './svg.ts';
 
 const MESSAGE_MS = 1;
 const WRITE_MS = 2;

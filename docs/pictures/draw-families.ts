@@ -1,6 +1,6 @@
 /** Draws `families.svg` from the order that lint holds. Run: npx tsx docs/pictures/draw-families.ts */
 import { families } from '../../scripts/checks/families.js';
-import { Picture } from './svg.js';
+import { Picture } from './svg.ts';
 
 const PURPOSES: Readonly<Record<string, string>> = {
   base: 'seams, errors, waiting, and small primitives',

@@ -7,8 +7,8 @@ import {
   simulateHalfFleet,
   type Protection,
   type Slice,
-} from '../../test/traffic/balancer/layers/half-fleet.js';
-import { Picture } from './svg.js';
+} from '../../test/traffic/balancer/layers/half-fleet.ts';
+import { Picture } from './svg.ts';
 
 /** With colors that differ in lightness, too. */
 const PANELS: readonly (readonly [Protection, string, string])[] = [

@@ -7,7 +7,7 @@ import { FixedTimeout } from 'quorate/detector';
 import { HeartbeatMachine, initialState as silent } from 'quorate/detector/heartbeats';
 import { initialState, MembershipMachine } from 'quorate/membership';
 import { Simulation, type Link } from 'quorate/testing';
-import { Picture } from './svg.js';
+import { Picture } from './svg.ts';
 
 const names = Array.from({ length: 32 }, (_, i) => `m${i}`);
 /** They send and receive nothing for 10 of every 30 seconds, while their timers go on. */

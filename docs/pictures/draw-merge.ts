@@ -7,7 +7,7 @@ import { counter, set } from 'quorate/merge';
 import { openMergeReplica } from 'quorate/merge/replica';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { Picture } from './svg.js';
+import { Picture } from './svg.ts';
 
 const HALVES = [
   ['a', 'b', 'c'],

@@ -8,8 +8,8 @@ import {
   INCIDENT_SECONDS,
   type Overload,
   type SecondStats,
-} from '../../test/traffic/resilience/overload.js';
-import { Picture } from './svg.js';
+} from '../../test/traffic/resilience/overload.ts';
+import { Picture } from './svg.ts';
 
 const TITLES: Readonly<Record<Overload, readonly [title: string, trouble: string, protection: string]>> = {
   spike: ['A load spike', 'twice what the server bears', 'RequestScheduler'],

@@ -1,6 +1,6 @@
 /** Draws `performance.svg` from the summary table of `performance.md`. Run: npx tsx docs/pictures/draw-performance.ts */
 import { readFileSync } from 'node:fs';
-import { Picture } from './svg.js';
+import { Picture } from './svg.ts';
 
 const [WIDTH, LEFT, LONGEST, TOP, ROW, BAR] = [860, 250, 430, 52, 46, 15];
 const [BLUE, GREY] = ['#2f5fd0', '#b4bac2'];

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { chromium } from 'playwright-core';
-import { buildPlayground } from '../../scripts/site/playground.js';
+import { buildPlayground } from '../../scripts/site/playground.ts';
 
 const RUN = 'seed=4&servers=5&end=559&do=250-write-2,330-stop-2,540-write-1';
 

@@ -4,7 +4,7 @@
  */
 import { grid, hierarchical, tree, type QuorumSystem } from 'quorate/quorum';
 import { minimalQuorums } from 'quorate/quorum/analysis';
-import { Picture } from './svg.js';
+import { Picture } from './svg.ts';
 
 const SIZE = 40;
 const [PICKED, BOTH, OTHER, FAILED, IDLE] = [

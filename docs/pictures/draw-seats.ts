@@ -5,9 +5,9 @@
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
 import { connect } from 'quorate/state/node';
-import { booking } from '../../examples/seats/booking.js';
-import { Cluster } from '../../examples/seats/cluster.js';
-import { openSite } from '../../examples/seats/site.js';
+import { booking } from '../../examples/seats/booking.ts';
+import { Cluster } from '../../examples/seats/cluster.ts';
+import { openSite } from '../../examples/seats/site.ts';
 
 const SOLD = 'A5 A6 A7 A8 A9 B4 B5 B8 B9 B10 B11 C1 C2 C6 C7 C8 D4 D5 D12 D13 E10 E11 F5 F6 G13 G14 H7 H8'.split(' ');
 const HELD = 'C10 C11 E2 E3 F9 G6 G7'.split(' ');

@@ -4,7 +4,7 @@
  */
 import { seededRandom } from 'quorate/core';
 import { ChenNfdE, FixedTimeout, LogisticPhi, type FailureDetector } from 'quorate/detector';
-import { Picture } from './svg.js';
+import { Picture } from './svg.ts';
 
 const INTERVAL_MS = 1000;
 /** Each heartbeat takes from 20 to 220 ms. */

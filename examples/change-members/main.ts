@@ -11,9 +11,9 @@ import { isQuorateError, systemClock, type NodeId } from 'quorate/core';
 import { openRequests, type Member } from 'quorate/host';
 import { LeaderRoute, openSession, type Session } from 'quorate/host/sessions';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { parseArguments, strict } from '../helpers/command-line.js';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { listen, Server } from './server.js';
+import { parseArguments, strict } from '../helpers/command-line.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { listen, Server } from './server.ts';
 
 /** The number of client commands in flight. */
 const OUTSTANDING = 16;

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { QuorateError, type Channel, type Clock, type Journal, type Machine, type Transport } from 'quorate/core';
 import { ChannelDriver, NotLeaderError, type Member, type MembershipChange, type Refusal } from 'quorate/host';
 import type { LogMachineCommand, LogMachineOptions, LogMachineOutput } from 'quorate/host';
-import type { Disk, Snapshot } from './disk.js';
+import type { Disk, Snapshot } from './disk.ts';
 
 /** The replicated state. The host calls one method at a time. */
 export interface Application {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock as clock } from 'quorate/core';
 import { openFileJournal } from 'quorate/storage/file';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { RaftHost } from './raft-host.js';
+import { RaftHost } from './raft-host.ts';
 
 const [members, network, directory] = [['a', 'b', 'c'], new MemoryNetwork(), await mkdtemp('core-host-')];
 const keepAlive = setInterval(() => {}, 1000); // a real transport's sockets keep the process alive

@@ -3,8 +3,8 @@ import { openRequests } from 'quorate/host';
 import * as paxos from 'quorate/paxos/core';
 import type { LogEntry, MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRecord } from 'quorate/paxos/core';
 import type { Ballot, SnapshotHeader, VoteRecord } from 'quorate/paxos/core';
-import { Disk, type Snapshot } from './disk.js';
-import { Host, type HostOptions } from './host.js';
+import { Disk, type Snapshot } from './disk.ts';
+import { Host, type HostOptions } from './host.ts';
 
 type Chunk = Snapshot<SnapshotHeader> & { readonly size: number };
 

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import * as raft from 'quorate/raft/core';
 import type { Entry, RaftCommand, RaftOutput, RaftRecord, SnapshotHeader } from 'quorate/raft/core';
-import { Disk } from './disk.js';
-import { Host, type HostOptions } from './host.js';
+import { Disk } from './disk.ts';
+import { Host, type HostOptions } from './host.ts';
 
 export class RaftHost extends Host<Entry, RaftRecord, SnapshotHeader, RaftCommand, RaftOutput> {
   /** The chunks of the snapshot that is being received. */

@@ -7,9 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads';
 import { isQuorateError, systemClock } from 'quorate/core';
 import { openRequests, type Requests } from 'quorate/host';
-import { KV_CHANNEL, type KvRequest } from '../replicated-kv/protocol.js';
-import { PortTransport } from './port-transport.js';
-import type { ServerData } from './server.js';
+import { KV_CHANNEL, type KvRequest } from '../replicated-kv/protocol.ts';
+import { PortTransport } from './port-transport.ts';
+import type { ServerData } from './server.ts';
 
 const SERVERS = ['a', 'b', 'c'];
 const CLIENT = 'client';

@@ -4,9 +4,9 @@ import { systemClock, type NodeId } from 'quorate/core';
 import { openRequests } from 'quorate/host';
 import { RaftNode } from 'quorate/raft';
 import { MemoryJournal } from 'quorate/storage/memory';
-import { encodePut, KvStateMachine, type PutResult } from '../replicated-kv/kv-state-machine.js';
-import { KV_CHANNEL, parseRequest } from '../replicated-kv/protocol.js';
-import { PortTransport } from './port-transport.js';
+import { encodePut, KvStateMachine, type PutResult } from '../replicated-kv/kv-state-machine.ts';
+import { KV_CHANNEL, parseRequest } from '../replicated-kv/protocol.ts';
+import { PortTransport } from './port-transport.ts';
 
 /** The worker data of a server: its id, all server ids, and a port to every other node. */
 export interface ServerData {

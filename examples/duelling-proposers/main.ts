@@ -6,7 +6,7 @@ import { PaxosNode, type Ballot, type PaxosMessage } from 'quorate/paxos';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { RecordingTransport, VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { diagram, type Line } from './diagram.js';
+import { diagram, type Line } from './diagram.ts';
 
 const clock = new VirtualClock();
 const network = new MemoryNetwork({ clock, latencyMs: 1 });

@@ -1,6 +1,6 @@
-import type { FleetMember } from './fleet.js';
-import { renderSummary, renderGrid } from './picture.js';
-import type { Step } from './script.js';
+import type { FleetMember } from './fleet.ts';
+import { renderSummary, renderGrid } from './picture.ts';
+import type { Step } from './script.ts';
 
 const REDRAW_MS = 200;
 const LINE_MS = 2000;

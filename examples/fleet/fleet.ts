@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ChildProgram } from '../helpers/child-program.js';
-import { freeAddresses } from '../helpers/free-addresses.js';
-import type { Opinion, Order, Start, View } from './protocol.js';
+import { ChildProgram } from '../helpers/child-program.ts';
+import { freeAddresses } from '../helpers/free-addresses.ts';
+import type { Opinion, Order, Start, View } from './protocol.ts';
 
 /** The number of processes started concurrently. Each briefly saturates a core. */
 const START_CONCURRENCY = 4;

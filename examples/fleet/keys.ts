@@ -1,4 +1,4 @@
-import type { Script } from './script.js';
+import type { Script } from './script.ts';
 
 /** The help text for keyboard commands. */
 export const KEYS = 'k kills one, p has one stand still for 20 s, c cuts the network, j joins it again, q ends';

@@ -2,12 +2,12 @@
  * Fifty processes form a gossip group without a central server. A grid shows each member's view of the others while
  * some are killed, paused or partitioned.
  */
-import { interrupted, runProgram } from '../helpers/program.js';
-import { Display } from './display.js';
-import { Fleet } from './fleet.js';
-import { KEYS, readKeys } from './keys.js';
-import { parseOptions } from './options.js';
-import { Script } from './script.js';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { Display } from './display.ts';
+import { Fleet } from './fleet.ts';
+import { KEYS, readKeys } from './keys.ts';
+import { parseOptions } from './options.ts';
+import { Script } from './script.ts';
 
 /** Runs the example and returns the exit code. */
 async function main(): Promise<number> {

@@ -3,9 +3,9 @@ import { parseAddress } from 'quorate/core';
 import { localGpid } from 'quorate/id/node';
 import { Membership, type Member, type MemberState } from 'quorate/membership';
 import { openGossipTransport } from 'quorate/transport/gossip';
-import { serveParent, sendToParent } from '../helpers/child-service.js';
-import { CutTransport } from './cut-transport.js';
-import type { Opinion, Order, Start } from './protocol.js';
+import { serveParent, sendToParent } from '../helpers/child-service.ts';
+import { CutTransport } from './cut-transport.ts';
+import type { Opinion, Order, Start } from './protocol.ts';
 
 const REPORT_MS = 100;
 

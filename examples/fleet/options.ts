@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { parseArguments, strict } from '../helpers/command-line.js';
-import { UsageError } from '../helpers/errors.js';
+import { parseArguments, strict } from '../helpers/command-line.ts';
+import { UsageError } from '../helpers/errors.ts';
 
 /** The command-line options. */
 export interface Options {

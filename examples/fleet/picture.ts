@@ -1,4 +1,4 @@
-import type { Condition, FleetMember } from './fleet.js';
+import type { Condition, FleetMember } from './fleet.ts';
 
 /** Colours from the 256-colour terminal palette. */
 const OPINION_COLORS: Readonly<Record<string, number>> = { '.': 236, a: 34, s: 220, f: 196, l: 27 };

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Fleet, FleetMember } from './fleet.js';
-import type { Options } from './options.js';
+import type { Fleet, FleetMember } from './fleet.ts';
+import type { Options } from './options.ts';
 
 /** How long the group may take to detect a change. */
 const TIMEOUT_MS = 90_000;

@@ -1,5 +1,5 @@
 import { CommanderError, InvalidArgumentError, type Command } from 'commander';
-import { UsageError } from './errors.js';
+import { UsageError } from './errors.ts';
 
 /** Makes a command reject unknown arguments, and leaves error reporting to {@link parseArguments}. */
 export function strict(command: Command): Command {

@@ -1,9 +1,9 @@
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
-import { parseArguments, strict } from './command-line.js';
-import { killAtRandom } from './kills.js';
-import type { Processes } from './processes.js';
+import { parseArguments, strict } from './command-line.ts';
+import { killAtRandom } from './kills.ts';
+import type { Processes } from './processes.ts';
 
 /** A fault that can be switched on and off. */
 export interface Fault<Target> {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Print } from './faults.js';
-import type { Processes } from './processes.js';
+import type { Print } from './faults.ts';
+import type { Processes } from './processes.ts';
 
 /** The maximum number of child messages to wait for between kills, so that most kills interrupt work in progress. */
 const MAX_MESSAGES = 20;

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rpcClient, type Methods, type ServiceClient, type ServiceDefinition } from 'quorate/rpc';
 import { openTcpTransport, type TcpTransport } from 'quorate/transport/tcp';
-import { ChildProgram } from './child-program.js';
-import { freeAddresses } from './free-addresses.js';
-import { CLUSTER, type ServiceStart } from './service-process.js';
+import { ChildProgram } from './child-program.ts';
+import { freeAddresses } from './free-addresses.ts';
+import { CLUSTER, type ServiceStart } from './service-process.ts';
 
 /** Runs each service of an example in a child process that can be killed and restarted. */
 export class Processes implements AsyncDisposable {

@@ -1,7 +1,7 @@
 import { parseAddress, type Transport } from 'quorate/core';
 import { rpcServer, type Implementation } from 'quorate/rpc';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { serveParent } from './child-service.js';
+import { serveParent } from './child-service.ts';
 
 /** The cluster name of the examples' transports. */
 export const CLUSTER = 'example';

@@ -1,4 +1,4 @@
-import { sendToParent } from './child-service.js';
+import { sendToParent } from './child-service.ts';
 
 /** One log line about a transaction. */
 interface LogLine {

@@ -6,11 +6,11 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { UsageError } from '../helpers/errors.js';
-import { freeAddresses } from '../helpers/free-addresses.js';
-import type { Options } from './options.js';
-import type { Servers } from './servers.js';
-import { until } from './until.js';
+import { UsageError } from '../helpers/errors.ts';
+import { freeAddresses } from '../helpers/free-addresses.ts';
+import type { Options } from './options.ts';
+import type { Servers } from './servers.ts';
+import { until } from './until.ts';
 
 /** After this time, the outcome of a call is unknown. */
 const TIMEOUT_MS = 20_000;

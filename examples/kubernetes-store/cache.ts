@@ -1,8 +1,8 @@
 /** Reads the objects as Kubernetes clients do: through the API server's watch cache. */
-import type { ApiServer } from './api-server.js';
-import { PATH, parseStep, type ConfigMap } from './objects.js';
-import type { Change } from './verdict.js';
-import { jsonLines, type WatchSource } from './watch.js';
+import type { ApiServer } from './api-server.ts';
+import { PATH, parseStep, type ConfigMap } from './objects.ts';
+import type { Change } from './verdict.ts';
+import { jsonLines, type WatchSource } from './watch.ts';
 
 type WatchEvent =
   | { readonly type: 'ADDED' | 'MODIFIED' | 'DELETED' | 'BOOKMARK'; readonly object: ConfigMap }

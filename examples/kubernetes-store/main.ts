@@ -3,19 +3,19 @@
  * write and watch. At the end, every acknowledged write must be stored, and every watch must have received all events
  * in order.
  */
-import { createPrinter, type Print } from '../helpers/faults.js';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { ApiServer, versionOf } from './api-server.js';
-import { cacheEvents, currentRevision, listCache } from './cache.js';
-import { Members } from './members.js';
-import { parseOptions, type Options } from './options.js';
-import { report } from './report.js';
-import { Servers } from './servers.js';
-import { listMember, storeEvents } from './store.js';
-import { until } from './until.js';
-import { judge, type Change, type Observations } from './verdict.js';
-import { Watch } from './watch.js';
-import { Writers } from './writers.js';
+import { createPrinter, type Print } from '../helpers/faults.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { ApiServer, versionOf } from './api-server.ts';
+import { cacheEvents, currentRevision, listCache } from './cache.ts';
+import { Members } from './members.ts';
+import { parseOptions, type Options } from './options.ts';
+import { report } from './report.ts';
+import { Servers } from './servers.ts';
+import { listMember, storeEvents } from './store.ts';
+import { until } from './until.ts';
+import { judge, type Change, type Observations } from './verdict.ts';
+import { Watch } from './watch.ts';
+import { Writers } from './writers.ts';
 
 /** How many writes are acknowledged before each kill, and again before the member restarts. */
 const WRITES_BETWEEN = 50;

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { UsageError } from '../helpers/errors.js';
-import { freeAddresses } from '../helpers/free-addresses.js';
-import type { Servers } from './servers.js';
-import { until } from './until.js';
+import { UsageError } from '../helpers/errors.ts';
+import { freeAddresses } from '../helpers/free-addresses.ts';
+import type { Servers } from './servers.ts';
+import { until } from './until.ts';
 
 /** The path of the `quorate` CLI. */
 const QUORATE = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));

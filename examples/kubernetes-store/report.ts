@@ -1,6 +1,6 @@
-import type { Print } from '../helpers/faults.js';
-import type { Finding, Verdict } from './verdict.js';
-import type { Watch } from './watch.js';
+import type { Print } from '../helpers/faults.ts';
+import type { Finding, Verdict } from './verdict.ts';
+import type { Watch } from './watch.ts';
 
 /** How many findings of each kind are printed. */
 const MAX_PRINTED = 5;

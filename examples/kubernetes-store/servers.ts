@@ -4,7 +4,7 @@ import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { ExampleError, UsageError } from '../helpers/errors.js';
+import { ExampleError, UsageError } from '../helpers/errors.ts';
 
 /** The server processes and their temporary folder. Disposing kills the processes and removes the folder. */
 export class Servers implements AsyncDisposable {

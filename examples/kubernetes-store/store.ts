@@ -1,8 +1,8 @@
 /** Reads the objects directly from the members through the etcd JSON gateway, bypassing the API server. */
-import type { Members } from './members.js';
-import { PREFIX, parseStep } from './objects.js';
-import type { Change } from './verdict.js';
-import { jsonLines, type WatchSource } from './watch.js';
+import type { Members } from './members.ts';
+import { PREFIX, parseStep } from './objects.ts';
+import type { Change } from './verdict.ts';
+import { jsonLines, type WatchSource } from './watch.ts';
 
 interface KeyValue {
   readonly key: string;

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ExampleError } from '../helpers/errors.js';
+import { ExampleError } from '../helpers/errors.ts';
 
 /** Long enough for an API server to start on a busy machine. */
 const TIMEOUT_MS = 120_000;

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { WatchItem } from './verdict.js';
+import type { WatchItem } from './verdict.ts';
 
 /** The server no longer has the events that were asked for. The next stream begins after this revision. */
 export interface Gap {

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiServer } from './api-server.js';
-import { configMap, PATH, type ConfigMap } from './objects.js';
-import { until } from './until.js';
-import type { Finding, Write } from './verdict.js';
+import type { ApiServer } from './api-server.ts';
+import { configMap, PATH, type ConfigMap } from './objects.ts';
+import { until } from './until.ts';
+import type { Finding, Write } from './verdict.ts';
 
 const WRITERS = 8;
 

@@ -6,7 +6,7 @@
 import { Fence, memoryStore } from 'quorate/coordination';
 import { pause } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
-import { ExpiringLock } from './lock.js';
+import { ExpiringLock } from './lock.ts';
 
 async function sale(fence: Fence | null): Promise<void> {
   const clock = new VirtualClock();

@@ -1,7 +1,7 @@
 /** The broadcast workload. The messages are a CRDT set, whose replicas repair lost packets by comparing their data. */
 import { set } from 'quorate/merge';
 import { openMergeReplica } from 'quorate/merge/replica';
-import { runNode } from './node.js';
+import { runNode } from './node.ts';
 
 runNode(async ({ transport, members }) => {
   const replica = await openMergeReplica({ transport, members, shape: { messages: set<string>() } });

@@ -1,8 +1,8 @@
 /** The g-counter and pn-counter workloads, on a CRDT counter. Every node accepts changes during a partition. */
 import { counter } from 'quorate/merge';
 import { openMergeReplica } from 'quorate/merge/replica';
-import { runNode } from './node.js';
-import { CODES, MaelstromError } from './protocol.js';
+import { runNode } from './node.ts';
+import { CODES, MaelstromError } from './protocol.ts';
 
 runNode(async ({ transport, members }) => {
   const replica = await openMergeReplica({ transport, members, shape: { sum: counter() } });

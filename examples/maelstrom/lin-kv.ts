@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { RaftNode, type CommittedCommand } from 'quorate/raft';
 import { MemoryJournal } from 'quorate/storage/memory';
-import { runNode } from './node.js';
-import { CODES, MaelstromError, type Body } from './protocol.js';
+import { runNode } from './node.ts';
+import { CODES, MaelstromError, type Body } from './protocol.ts';
 
 /** The values, by the JSON of their keys. */
 const values = new Map<string, unknown>();

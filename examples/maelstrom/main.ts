@@ -5,12 +5,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument, Command } from 'commander';
 import { seededRandom } from 'quorate/core';
-import { parseArguments, strict, wholeNumber } from '../helpers/command-line.js';
-import { ExampleError } from '../helpers/errors.js';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { Network, type NetworkOptions } from './network.js';
-import { MaelstromError } from './protocol.js';
-import { WORKLOADS, type Workload } from './workloads.js';
+import { parseArguments, strict, wholeNumber } from '../helpers/command-line.ts';
+import { ExampleError } from '../helpers/errors.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { Network, type NetworkOptions } from './network.ts';
+import { MaelstromError } from './protocol.ts';
+import { WORKLOADS, type Workload } from './workloads.ts';
 
 const CLIENTS_PER_NODE = 2;
 const CLIENT_PAUSE_MS = 20;

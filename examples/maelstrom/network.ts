@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
-import { ExampleError } from '../helpers/errors.js';
-import { CODES, MaelstromError, type Body, type Message } from './protocol.js';
+import { ExampleError } from '../helpers/errors.ts';
+import { CODES, MaelstromError, type Body, type Message } from './protocol.ts';
 
 const CLIENT = 'c1';
 const REQUEST_TIMEOUT_MS = 2000;

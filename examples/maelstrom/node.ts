@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline';
 import { isQuorateError, isTemporary, reasonOf, type Transport } from 'quorate/core';
 import { createTransport, type CustomTransport } from 'quorate/transport/custom';
-import { CODES, MaelstromError, type Body, type Message } from './protocol.js';
+import { CODES, MaelstromError, type Body, type Message } from './protocol.ts';
 
 /** The node's place in the cluster, known once `init` has arrived. */
 export interface Cluster {

@@ -1,7 +1,7 @@
 /** The clients' side of each workload: the requests to send, and the check of the replies. */
 import { casRegisterModel, checkLinearizability, HistoryRecorder, type CasRegisterInput } from 'quorate/testing';
-import type { Network } from './network.js';
-import { CODES, MaelstromError, type Body } from './protocol.js';
+import type { Network } from './network.ts';
+import { CODES, MaelstromError, type Body } from './protocol.ts';
 
 export interface Workload {
   /** Runs once, after `init`. */

@@ -1,5 +1,5 @@
 import { defineService, method, type, type ServiceClient } from 'quorate/rpc';
-import type { OrderCommand } from './order.js';
+import type { OrderCommand } from './order.ts';
 
 /** The startup settings of each process. */
 export interface Settings {

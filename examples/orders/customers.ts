@@ -1,6 +1,6 @@
-import { Crowd } from '../helpers/crowd.js';
-import type { Books, Shop } from './contracts.js';
-import type { OrderCommand } from './order.js';
+import { Crowd } from '../helpers/crowd.ts';
+import type { Books, Shop } from './contracts.ts';
+import type { OrderCommand } from './order.ts';
 
 interface Purchase {
   readonly order: string;

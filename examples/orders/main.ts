@@ -9,15 +9,15 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
-import { parseArguments, strict } from '../helpers/command-line.js';
-import { createPrinter, upTo, type Print } from '../helpers/faults.js';
-import { freeAddresses } from '../helpers/free-addresses.js';
-import { Processes } from '../helpers/processes.js';
-import { interrupted, runProgram } from '../helpers/program.js';
-import type { Books, Settings } from './contracts.js';
-import { Customers } from './customers.js';
-import { ENGINE } from './engine.js';
-import { Shops } from './shops.js';
+import { parseArguments, strict } from '../helpers/command-line.ts';
+import { createPrinter, upTo, type Print } from '../helpers/faults.ts';
+import { freeAddresses } from '../helpers/free-addresses.ts';
+import { Processes } from '../helpers/processes.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import type { Books, Settings } from './contracts.ts';
+import { Customers } from './customers.ts';
+import { ENGINE } from './engine.ts';
+import { Shops } from './shops.ts';
 
 const NAMES = ['a', 'b', 'c'];
 

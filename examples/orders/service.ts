@@ -5,11 +5,11 @@
 import { join } from 'node:path';
 import { implement } from 'quorate/rpc';
 import { Aggregate, FinalError, Projection, type Projector } from 'quorate/stream';
-import { serveProcess } from '../helpers/service-process.js';
-import { shop, type Books, type Settings } from './contracts.js';
-import { openEngine } from './engine.js';
-import { decide, evolve, initial, schema } from './order.js';
-import { bill, openTables, ship, TOTALS } from './tables.js';
+import { serveProcess } from '../helpers/service-process.ts';
+import { shop, type Books, type Settings } from './contracts.ts';
+import { openEngine } from './engine.ts';
+import { decide, evolve, initial, schema } from './order.ts';
+import { bill, openTables, ship, TOTALS } from './tables.ts';
 
 /** A killed process's partitions are reassigned after this time. It is short to keep the example fast. */
 const ttlMs = 2000;

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Print } from '../helpers/faults.js';
-import type { Processes } from '../helpers/processes.js';
-import { shop, type Shop } from './contracts.js';
+import type { Print } from '../helpers/faults.ts';
+import type { Processes } from '../helpers/processes.ts';
+import { shop, type Shop } from './contracts.ts';
 
 /** How long a step may take before the example gives up, in milliseconds. */
 const TIMEOUT_MS = 60_000;

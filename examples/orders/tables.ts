@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import Sqlite from 'libsql';
 import { sqliteDatabase, type Database } from 'quorate/sql';
 import type { DeliveryIn, StreamRecord } from 'quorate/stream';
-import type { OrderEvent } from './order.js';
+import type { OrderEvent } from './order.ts';
 
 type Handler = (record: StreamRecord<OrderEvent>, delivery: Pick<DeliveryIn, 'query'>) => Promise<void>;
 

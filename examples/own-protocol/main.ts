@@ -1,6 +1,6 @@
 import type { NodeId } from 'quorate/core';
 import { InvariantViolation, simulate } from 'quorate/testing';
-import { Highest, initialState, replay, type State } from './highest.js';
+import { Highest, initialState, replay, type State } from './highest.ts';
 
 const nodes = ['n1', 'n2', 'n3'];
 const others = (id: NodeId) => nodes.filter((peer) => peer !== id);

@@ -1,4 +1,4 @@
-import { h } from './dom.js';
+import { h } from './dom.ts';
 
 /** A reference to a section of a guide. */
 export interface Guide {

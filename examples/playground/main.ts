@@ -2,9 +2,9 @@
  * The entry point of the playground. `npm run site` bundles it into one script, so that the page also works from
  * `file:` URLs.
  */
-import { LockTab } from './lock/tab.js'; // first, because this order of modules compresses best
-import { BalancingTab } from './balancing/tab.js';
-import { ClusterTab } from './cluster/tab.js';
+import { LockTab } from './lock/tab.ts'; // first, because this order of modules compresses best
+import { BalancingTab } from './balancing/tab.ts';
+import { ClusterTab } from './cluster/tab.ts';
 
 /** A tab of the playground. */
 interface Tab {

@@ -3,11 +3,11 @@
  * lags, and after a failover. `scenes.ts` uses the router.
  */
 import { Command } from 'commander';
-import { parseArguments, strict } from '../helpers/command-line.js';
-import { UsageError } from '../helpers/errors.js';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { findPostgres, Servers } from './postgres.js';
-import { runScenes, type Scene } from './scenes.js';
+import { parseArguments, strict } from '../helpers/command-line.ts';
+import { UsageError } from '../helpers/errors.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { findPostgres, Servers } from './postgres.ts';
+import { runScenes, type Scene } from './scenes.ts';
 
 interface Options {
   readonly reads: string;

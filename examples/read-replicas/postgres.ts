@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import pg from 'pg';
 import { pause, systemClock } from 'quorate/core';
-import { ExampleError, UsageError } from '../helpers/errors.js';
-import { freeAddresses } from '../helpers/free-addresses.js';
+import { ExampleError, UsageError } from '../helpers/errors.ts';
+import { freeAddresses } from '../helpers/free-addresses.ts';
 
 const PROGRAMS = ['initdb', 'pg_basebackup', 'postgres'];
 

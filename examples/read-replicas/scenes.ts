@@ -2,7 +2,7 @@ import { isQuorateError } from 'quorate/core';
 import { openReplicaRouter, type ReplicaRouter } from 'quorate/replicas';
 import type { Session } from 'quorate/session-token';
 import { postgresDatabase } from 'quorate/sql';
-import { until, type Server } from './postgres.js';
+import { until, type Server } from './postgres.ts';
 
 type ServerName = 'a' | 'b' | 'c';
 

@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isQuorateError, systemClock, type NodeId } from 'quorate/core';
 import { openRequests, type RequestError, type Requests } from 'quorate/host';
 import { openTcpTransport, type TcpTransport } from 'quorate/transport/tcp';
-import type { Identity } from './certificates.js';
-import { messageOf } from './errors.js';
-import { ExampleError } from '../helpers/errors.js';
-import type { Json } from './kv-state-machine.js';
+import type { Identity } from './certificates.ts';
+import { messageOf } from './errors.ts';
+import { ExampleError } from '../helpers/errors.ts';
+import type { Json } from './kv-state-machine.ts';
 import {
   CLUSTER,
   KV_CHANNEL,
@@ -14,7 +14,7 @@ import {
   type KvRequest,
   type PutReply,
   type StatusReply,
-} from './protocol.js';
+} from './protocol.ts';
 
 /**
  * The timeout before a request is retried elsewhere. It matters only for a hung server: a crash closes the connection.

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from 'quorate/core';
-import type { Authority, Identity } from './certificates.js';
-import { ExampleError, UsageError } from '../helpers/errors.js';
-import { HOST, type Engine, type JoinOptions } from './protocol.js';
-import { PortTakenError, ServerProcess } from './server-process.js';
+import type { Authority, Identity } from './certificates.ts';
+import { ExampleError, UsageError } from '../helpers/errors.ts';
+import { HOST, type Engine, type JoinOptions } from './protocol.ts';
+import { PortTakenError, ServerProcess } from './server-process.ts';
 
 /** The attempts, and the delay between them, to restart a server whose port was taken while it was down. */
 const PORT_ATTEMPTS = 20;

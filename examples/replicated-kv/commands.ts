@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import Table from 'cli-table3';
 import { isQuorateError, type NodeId } from 'quorate/core';
-import type { Identity } from './certificates.js';
-import { CLIENT_ID, KvClient } from './client.js';
-import { askControl, type ControlReply, type ControlRequest } from './control.js';
-import { messageOf } from './errors.js';
-import { ExampleError, UsageError } from '../helpers/errors.js';
-import type { Json } from './kv-state-machine.js';
-import { controlPath, findCluster, removeStale, staleMessage, type ClusterInfo, type ServerInfo } from './place.js';
-import type { PutReply, StatusReply } from './protocol.js';
-import { whyNotStorable } from './workload.js';
+import type { Identity } from './certificates.ts';
+import { CLIENT_ID, KvClient } from './client.ts';
+import { askControl, type ControlReply, type ControlRequest } from './control.ts';
+import { messageOf } from './errors.ts';
+import { ExampleError, UsageError } from '../helpers/errors.ts';
+import type { Json } from './kv-state-machine.ts';
+import { controlPath, findCluster, removeStale, staleMessage, type ClusterInfo, type ServerInfo } from './place.ts';
+import type { PutReply, StatusReply } from './protocol.ts';
+import { whyNotStorable } from './workload.ts';
 
 /** A command for a cluster that was started with `--keep`. */
 export type ClientCommand = { readonly json: boolean } & (

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isQuorateError } from 'quorate/core';
-import type { KvClient } from './client.js';
-import { ExampleError } from '../helpers/errors.js';
-import { recordCall, type History } from './history.js';
+import type { KvClient } from './client.ts';
+import { ExampleError } from '../helpers/errors.ts';
+import { recordCall, type History } from './history.ts';
 
 /** The keys that callers contend for. They cannot collide with workload keys, which end in `#` and a number. */
 export const CONTENDED_KEYS: readonly string[] = ['contended/1', 'contended/2', 'contended/3'];

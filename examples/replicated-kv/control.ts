@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { messageOf } from './errors.js';
+import { messageOf } from './errors.ts';
 
 /** How long `close` waits for pending replies to be delivered. */
 const CLOSE_GRACE_MS = 1000;

@@ -1,17 +1,17 @@
-import type { Authority } from './certificates.js';
-import { CLIENT_ID, KvClient } from './client.js';
-import type { Cluster } from './cluster.js';
-import { CONTENDED_KEYS, Contention } from './contention.js';
-import { LeaderKiller } from './failures.js';
-import { killPoints } from './kill-schedule.js';
-import { runLoad } from './load.js';
-import type { Reporter } from './narrator.js';
-import type { Options } from './options.js';
-import { Progress } from './progress.js';
-import type { RecordedHistory } from './recorded-history.js';
-import type { Result } from './report.js';
-import { verify } from './verification.js';
-import type { Workload } from './workload.js';
+import type { Authority } from './certificates.ts';
+import { CLIENT_ID, KvClient } from './client.ts';
+import type { Cluster } from './cluster.ts';
+import { CONTENDED_KEYS, Contention } from './contention.ts';
+import { LeaderKiller } from './failures.ts';
+import { killPoints } from './kill-schedule.ts';
+import { runLoad } from './load.ts';
+import type { Reporter } from './narrator.ts';
+import type { Options } from './options.ts';
+import { Progress } from './progress.ts';
+import type { RecordedHistory } from './recorded-history.ts';
+import type { Result } from './report.ts';
+import { verify } from './verification.ts';
+import type { Workload } from './workload.ts';
 
 /** The dependencies of a demo run. */
 export interface DemoParts {

@@ -2,7 +2,7 @@ import type { LogNodeOptions, ReplicatedLog } from 'quorate/host';
 import { MultiPaxosNode } from 'quorate/paxos';
 import { RaftNode } from 'quorate/raft';
 import { ZabNode } from 'quorate/zab';
-import { ELECTION_TIMEOUT_MS, HEARTBEAT_INTERVAL_MS, type Engine } from './protocol.js';
+import { ELECTION_TIMEOUT_MS, HEARTBEAT_INTERVAL_MS, type Engine } from './protocol.ts';
 
 /** A replicated log node, with uniform access to protocol-specific status. */
 export interface LogNode<Result> {

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isQuorateError, type NodeId } from 'quorate/core';
-import type { KvClient } from './client.js';
-import type { Cluster } from './cluster.js';
-import { ExampleError } from '../helpers/errors.js';
-import type { Reporter } from './narrator.js';
-import type { Progress } from './progress.js';
+import type { KvClient } from './client.ts';
+import type { Cluster } from './cluster.ts';
+import { ExampleError } from '../helpers/errors.ts';
+import type { Reporter } from './narrator.ts';
+import type { Progress } from './progress.ts';
 
 /** How long a server may take to catch up with the leader's current commit index. */
 const CATCH_UP_MS = 30_000;

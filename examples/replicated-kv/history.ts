@@ -1,8 +1,8 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { isQuorateError } from 'quorate/core';
-import { messageOf, reasonOf } from './errors.js';
-import { UsageError } from '../helpers/errors.js';
-import type { Json } from './kv-state-machine.js';
+import { messageOf, reasonOf } from './errors.ts';
+import { UsageError } from '../helpers/errors.ts';
+import type { Json } from './kv-state-machine.ts';
 
 /** The invocation of an operation. `process` identifies a caller that makes one call at a time. */
 export type Call =

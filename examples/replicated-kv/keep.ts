@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from 'quorate/core';
-import type { Authority } from './certificates.js';
-import type { Cluster } from './cluster.js';
-import type { ControlRequest } from './control.js';
-import { messageOf } from './errors.js';
-import { ExampleError } from '../helpers/errors.js';
-import type { Reporter } from './narrator.js';
-import { ClusterRegistration, type ClusterInfo } from './place.js';
+import type { Authority } from './certificates.ts';
+import type { Cluster } from './cluster.ts';
+import type { ControlRequest } from './control.ts';
+import { messageOf } from './errors.ts';
+import { ExampleError } from '../helpers/errors.ts';
+import type { Reporter } from './narrator.ts';
+import { ClusterRegistration, type ClusterInfo } from './place.ts';
 
 /** The restart attempts for a server that exited, and the initial delay: long enough to observe the outage. */
 const RESTART_ATTEMPTS = 5;

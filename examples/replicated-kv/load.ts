@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { KvClient } from './client.js';
-import { recordCall, type History } from './history.js';
-import type { Json } from './kv-state-machine.js';
-import type { Progress } from './progress.js';
-import type { Workload } from './workload.js';
+import type { KvClient } from './client.ts';
+import { recordCall, type History } from './history.ts';
+import type { Json } from './kv-state-machine.ts';
+import type { Progress } from './progress.ts';
+import type { Workload } from './workload.ts';
 
 /** Measurements of the write phase. */
 export interface LoadResult {

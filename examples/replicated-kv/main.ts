@@ -5,20 +5,20 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Authority } from './certificates.js';
-import { Cluster } from './cluster.js';
-import { runCommand } from './commands.js';
-import { runDemo, type DemoParts } from './demo.js';
-import { reasonOf } from './errors.js';
-import { noHistory, openHistory } from './history.js';
-import { KeptCluster } from './keep.js';
-import { createReporter } from './narrator.js';
-import { parseCall, type Options } from './options.js';
-import { makeJournalFolder } from './place.js';
-import { RecordedHistory } from './recorded-history.js';
-import { listProblems, hasPassed, jsonLine, table, type Result } from './report.js';
-import { fileRecords, mimeRecords, Workload } from './workload.js';
-import { interrupted, runProgram } from '../helpers/program.js';
+import type { Authority } from './certificates.ts';
+import { Cluster } from './cluster.ts';
+import { runCommand } from './commands.ts';
+import { runDemo, type DemoParts } from './demo.ts';
+import { reasonOf } from './errors.ts';
+import { noHistory, openHistory } from './history.ts';
+import { KeptCluster } from './keep.ts';
+import { createReporter } from './narrator.ts';
+import { parseCall, type Options } from './options.ts';
+import { makeJournalFolder } from './place.ts';
+import { RecordedHistory } from './recorded-history.ts';
+import { listProblems, hasPassed, jsonLine, table, type Result } from './report.ts';
+import { fileRecords, mimeRecords, Workload } from './workload.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
 
 /** Runs the demo or a client command, and returns the exit code. */
 async function main(): Promise<number> {
@@ -69,7 +69,7 @@ async function run(parts: Omit<DemoParts, 'cluster' | 'authority' | 'stopped'>):
 
 /** Imports lazily, because the X.509 library is slow to load. */
 async function createAuthority(): Promise<Authority> {
-  const { Authority } = await import('./certificates.js');
+  const { Authority } = await import('./certificates.ts');
   return await Authority.create();
 }
 

@@ -1,6 +1,6 @@
 import { MultiBar, Presets, type SingleBar } from 'cli-progress';
 import type { NodeId } from 'quorate/core';
-import type { Progress } from './progress.js';
+import type { Progress } from './progress.ts';
 
 /** The client's view of the leader. */
 interface Leadership {

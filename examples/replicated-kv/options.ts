@@ -1,9 +1,9 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { parseArguments, strict } from '../helpers/command-line.js';
+import { parseArguments, strict } from '../helpers/command-line.ts';
 import { systemSeed } from 'quorate/core';
-import type { ClientCommand } from './commands.js';
-import { ENGINES, type Engine } from './protocol.js';
-import { UsageError } from '../helpers/errors.js';
+import type { ClientCommand } from './commands.ts';
+import { ENGINES, type Engine } from './protocol.ts';
+import { UsageError } from '../helpers/errors.ts';
 
 /** The command-line options of a run. */
 export interface Options {

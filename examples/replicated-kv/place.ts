@@ -2,9 +2,9 @@ import { lstatSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import type { NodeId } from 'quorate/core';
-import { ControlServer, isAlive, type ControlRequest } from './control.js';
-import { reasonOf } from './errors.js';
-import { UsageError } from '../helpers/errors.js';
+import { ControlServer, isAlive, type ControlRequest } from './control.ts';
+import { reasonOf } from './errors.ts';
+import { UsageError } from '../helpers/errors.ts';
 
 /** The information that other terminals need to use a `--keep` cluster. */
 export interface ClusterInfo {

@@ -1,4 +1,4 @@
-import type { PutReply } from './protocol.js';
+import type { PutReply } from './protocol.ts';
 
 /** An acknowledged write: who acknowledged it, and when (`performance.now()`). */
 export interface Acknowledgement extends PutReply {

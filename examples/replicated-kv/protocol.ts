@@ -1,7 +1,7 @@
 import type { NodeId } from 'quorate/core';
 import { MalformedError } from 'quorate/core';
-import type { Identity } from './certificates.js';
-import type { Json, Page } from './kv-state-machine.js';
+import type { Identity } from './certificates.ts';
+import type { Json, Page } from './kv-state-machine.ts';
 
 /** The name that all processes of the demo give their cluster. */
 export const CLUSTER = 'replicated-kv';

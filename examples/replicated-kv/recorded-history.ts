@@ -8,8 +8,8 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
 } from 'quorate/testing';
-import type { Call, History, Return } from './history.js';
-import type { Json } from './kv-state-machine.js';
+import type { Call, History, Return } from './history.ts';
+import type { Json } from './kv-state-machine.ts';
 
 /** The approximate limit on calls kept in memory: a few hundred megabytes. */
 const MAX_CALLS = 1_000_000;

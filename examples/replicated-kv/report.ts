@@ -1,9 +1,9 @@
 import Table from 'cli-table3';
-import type { LoadResult } from './load.js';
-import type { Options } from './options.js';
-import { ENGINES } from './protocol.js';
-import type { Consistency } from './recorded-history.js';
-import type { Verdict } from './verification.js';
+import type { LoadResult } from './load.ts';
+import type { Options } from './options.ts';
+import { ENGINES } from './protocol.ts';
+import type { Consistency } from './recorded-history.ts';
+import type { Verdict } from './verification.ts';
 
 /** The result of a demo run. */
 export interface Result {

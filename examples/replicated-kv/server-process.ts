@@ -2,9 +2,9 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { NodeId } from 'quorate/core';
-import type { Identity } from './certificates.js';
-import { ExampleError } from '../helpers/errors.js';
-import type { FromServer, JoinOptions, ToServer } from './protocol.js';
+import type { Identity } from './certificates.ts';
+import { ExampleError } from '../helpers/errors.ts';
+import type { FromServer, JoinOptions, ToServer } from './protocol.ts';
 
 const SERVER = fileURLToPath(new URL('./server.ts', import.meta.url));
 

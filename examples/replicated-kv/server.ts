@@ -9,8 +9,8 @@ import { formatGpid } from 'quorate/id';
 import { localGpid } from 'quorate/id/node';
 import { openFileJournal } from 'quorate/storage/file';
 import { openTcpTransport, type TcpTransport } from 'quorate/transport/tcp';
-import { openLog, type LogNode } from './engine.js';
-import { encodePut, KvStateMachine, type Json, type PutResult } from './kv-state-machine.js';
+import { openLog, type LogNode } from './engine.ts';
+import { encodePut, KvStateMachine, type Json, type PutResult } from './kv-state-machine.ts';
 import {
   CLUSTER,
   HOST,
@@ -23,7 +23,7 @@ import {
   type PutReply,
   type StatusReply,
   type ToServer,
-} from './protocol.js';
+} from './protocol.ts';
 
 /** Low enough that a run takes several snapshots, and that a restarted server may need one. */
 const SNAPSHOT_EVERY_ENTRIES = 20_000;

@@ -1,9 +1,9 @@
 import type { NodeId } from 'quorate/core';
-import type { KvClient } from './client.js';
-import type { History } from './history.js';
-import type { Json } from './kv-state-machine.js';
-import type { DumpReply } from './protocol.js';
-import type { Workload } from './workload.js';
+import type { KvClient } from './client.ts';
+import type { History } from './history.ts';
+import type { Json } from './kv-state-machine.ts';
+import type { DumpReply } from './protocol.ts';
+import type { Workload } from './workload.ts';
 
 /** The result of reading back all data. Keys are listed in write order. */
 export interface Verdict {

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import mimeDb from 'mime-db';
 import { messagePackCodec } from 'quorate/codec';
 import { readText } from 'quorate/core';
-import { messageOf, reasonOf } from './errors.js';
-import { UsageError } from '../helpers/errors.js';
-import type { Entry, Json } from './kv-state-machine.js';
+import { messageOf, reasonOf } from './errors.ts';
+import { UsageError } from '../helpers/errors.ts';
+import type { Entry, Json } from './kv-state-machine.ts';
 
 /** The largest value that is accepted, in bytes: all that are in flight together must fit into the servers' queues. */
 const MAX_VALUE_BYTES = 256 * 1024;

@@ -1,4 +1,4 @@
-import { FixedRate } from '../helpers/fixed-rate.js';
+import { FixedRate } from '../helpers/fixed-rate.ts';
 
 /** Sends requests at a fixed rate, and counts the outcomes. */
 export class Load {

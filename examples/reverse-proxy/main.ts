@@ -7,10 +7,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reverseProxy } from 'quorate/http/node';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { Load } from './load.js';
-import { parseOptions, type Options } from './options.js';
-import { ServerProcess } from './servers.js';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { Load } from './load.ts';
+import { parseOptions, type Options } from './options.ts';
+import { ServerProcess } from './servers.ts';
 
 /** How long a server stays down, and the delay before the next one is stopped. */
 const DOWN_MS = 300;

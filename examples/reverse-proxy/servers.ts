@@ -1,5 +1,5 @@
-import { ChildProgram } from '../helpers/child-program.js';
-import type { Start } from './server.js';
+import { ChildProgram } from '../helpers/child-program.ts';
+import type { Start } from './server.ts';
 
 /** A server process that keeps its port across restarts. */
 export class ServerProcess {

@@ -1,5 +1,5 @@
 import type { KeyHash } from 'quorate/hashing';
-import type { KeyDistribution } from './measure.js';
+import type { KeyDistribution } from './measure.ts';
 
 const WIDTH = 760;
 const HEIGHT = 400;

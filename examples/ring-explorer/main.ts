@@ -6,10 +6,10 @@ import { writeFileSync } from 'node:fs';
 import Table from 'cli-table3';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { HashRing, type ConsistentHash } from 'quorate/hashing';
-import { algorithms } from './algorithms.js';
-import { draw } from './draw.js';
-import { hashes } from './hashes.js';
-import { measure, type KeyDistribution } from './measure.js';
+import { algorithms } from './algorithms.ts';
+import { draw } from './draw.ts';
+import { hashes } from './hashes.ts';
+import { measure, type KeyDistribution } from './measure.ts';
 
 interface Flags {
   readonly nodes: number;

@@ -1,5 +1,5 @@
 import type { ConsistentHash } from 'quorate/hashing';
-import type { Algorithm } from './algorithms.js';
+import type { Algorithm } from './algorithms.ts';
 
 /** The key distribution of one algorithm. Shares are fractions of all keys. */
 export interface KeyDistribution {

@@ -2,7 +2,7 @@ import { LeastOutstanding } from 'quorate/balancer';
 import { HealthGate } from 'quorate/balancer/layers';
 import { HealthChecks } from 'quorate/health';
 import { httpCheck } from 'quorate/health/node';
-import { FixedRate } from '../helpers/fixed-rate.js';
+import { FixedRate } from '../helpers/fixed-rate.ts';
 
 /** The health check interval. Two failures remove a server, so detection takes at most 250 ms. */
 const INTERVAL_MS = 100;

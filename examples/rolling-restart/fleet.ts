@@ -2,7 +2,7 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { RestartActions } from 'quorate/health';
-import { HOST, type FromServer } from './protocol.js';
+import { HOST, type FromServer } from './protocol.ts';
 
 const SERVER = fileURLToPath(new URL('./server.ts', import.meta.url));
 

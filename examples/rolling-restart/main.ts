@@ -4,10 +4,10 @@
  * healthy on the last server, and all servers roll back.
  */
 import { rollingRestart, RollingRestartError, type RestartProgress } from 'quorate/health';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { Client } from './client.js';
-import { Fleet } from './fleet.js';
-import { parseOptions, type Options } from './options.js';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { Client } from './client.ts';
+import { Fleet } from './fleet.ts';
+import { parseOptions, type Options } from './options.ts';
 
 const OLD = { version: '1.0', broken: false };
 

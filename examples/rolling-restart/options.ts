@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { parseArguments, strict } from '../helpers/command-line.js';
+import { parseArguments, strict } from '../helpers/command-line.ts';
 
 /** The command-line options. */
 export interface Options {

@@ -5,7 +5,7 @@
  */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { HOST, type FromServer, type Start } from './protocol.js';
+import { HOST, type FromServer, type Start } from './protocol.ts';
 
 /** Longer than any run, so that a request never races with an idle connection being closed. */
 const KEEP_ALIVE_MS = 600_000;

@@ -1,4 +1,4 @@
-import { FixedRate } from '../helpers/fixed-rate.js';
+import { FixedRate } from '../helpers/fixed-rate.ts';
 
 /** The outcomes of one second's orders. */
 export interface Counts {

@@ -1,6 +1,6 @@
-import type { Faults } from '../helpers/faults.js';
-import type { Customers } from './customers.js';
-import type { Shop } from './shop.js';
+import type { Faults } from '../helpers/faults.ts';
+import type { Customers } from './customers.ts';
+import type { Shop } from './shop.ts';
 
 /** The shop and its customers. */
 export interface ShopScene {

@@ -5,8 +5,8 @@ import { fetchListener } from 'quorate/http/node';
 import { CircuitBreaker, Fallback, RateLimiter, TimeLimit, wrap } from 'quorate/resilience';
 import { implement, limited, RequestError, rpcClient, type CallContext, type Middleware } from 'quorate/rpc';
 import { httpHandler } from 'quorate/rpc/http';
-import { front, payment, stock } from './contracts.js';
-import type { Service, ServiceContext } from './protocol.js';
+import { front, payment, stock } from './contracts.ts';
+import type { Service, ServiceContext } from './protocol.ts';
 
 /** How many orders a customer may place in a second. */
 const ORDERS_PER_SECOND = 50;

@@ -3,13 +3,13 @@
  * payments. They discover each other through a registry and share live settings. Toggle faults to see which orders
  * fail, and where the slowest order spent its time.
  */
-import { runFaults, createPrinter, type FaultOptions, type Print } from '../helpers/faults.js';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { Customers, type Counts } from './customers.js';
-import { FAULTS } from './faults.js';
-import { parseOptions } from './options.js';
-import { Shop } from './shop.js';
-import { Traces } from './traces.js';
+import { runFaults, createPrinter, type FaultOptions, type Print } from '../helpers/faults.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { Customers, type Counts } from './customers.ts';
+import { FAULTS } from './faults.ts';
+import { parseOptions } from './options.ts';
+import { Shop } from './shop.ts';
+import { Traces } from './traces.ts';
 
 /** Runs the example and returns the exit code. */
 async function main(): Promise<number> {

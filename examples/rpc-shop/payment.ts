@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { implement } from 'quorate/rpc';
-import { payment } from './contracts.js';
-import type { Service, ServiceContext } from './protocol.js';
+import { payment } from './contracts.ts';
+import type { Service, ServiceContext } from './protocol.ts';
 
 /** A payment service whose latency and failures are controlled by the settings. */
 export function paymentService({ config }: ServiceContext): Service {

@@ -1,5 +1,5 @@
-import { ChildProgram } from '../helpers/child-program.js';
-import type { Event, ReportedSpan, Start } from './protocol.js';
+import { ChildProgram } from '../helpers/child-program.ts';
+import type { Event, ReportedSpan, Start } from './protocol.ts';
 
 /** One service instance in a child process, which keeps its address across restarts. */
 export class ServiceProcess {

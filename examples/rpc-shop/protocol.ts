@@ -3,7 +3,7 @@ import type { Config } from 'quorate/config';
 import type { CommonMiddleware, Implementation, Middleware, CallContext, RpcServer, Span } from 'quorate/rpc';
 import type { Transport } from 'quorate/core';
 import type { z } from 'zod';
-import type { settings } from './contracts.js';
+import type { settings } from './contracts.ts';
 
 /** The startup message for a process. */
 export interface Start {

@@ -4,12 +4,12 @@ import { connectStore, openStore } from 'quorate/coordination/node';
 import { openConfig, sharedSettings } from 'quorate/config';
 import { rpcServer, tracing } from 'quorate/rpc';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { serveParent, sendToParent } from '../helpers/child-service.js';
-import { settings as schema } from './contracts.js';
-import { frontService } from './front.js';
-import { paymentService } from './payment.js';
-import type { Event, Service, Start } from './protocol.js';
-import { stockService } from './stock.js';
+import { serveParent, sendToParent } from '../helpers/child-service.ts';
+import { settings as schema } from './contracts.ts';
+import { frontService } from './front.ts';
+import { paymentService } from './payment.ts';
+import type { Event, Service, Start } from './protocol.ts';
+import { stockService } from './stock.ts';
 
 const SERVICES = { front: frontService, payment: paymentService, stock: stockService };
 

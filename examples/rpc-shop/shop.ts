@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Settings, type CoordinationStore } from 'quorate/coordination';
 import { connectStore } from 'quorate/coordination/node';
-import { freeAddresses } from '../helpers/free-addresses.js';
-import { ServiceProcess } from './processes.js';
-import type { ReportedSpan, Start } from './protocol.js';
+import { freeAddresses } from '../helpers/free-addresses.ts';
+import { ServiceProcess } from './processes.ts';
+import type { ReportedSpan, Start } from './protocol.ts';
 
 /** All processes of the shop: the store, two instances each of stock and payment, and the front. */
 export class Shop implements AsyncDisposable {

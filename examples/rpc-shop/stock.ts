@@ -1,6 +1,6 @@
 import { implement, RequestError } from 'quorate/rpc';
-import { stock } from './contracts.js';
-import type { Service } from './protocol.js';
+import { stock } from './contracts.ts';
+import type { Service } from './protocol.ts';
 
 const PRICES: Readonly<Record<string, number>> = { book: 1250, lamp: 4900, chair: 9900 };
 

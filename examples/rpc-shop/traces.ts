@@ -1,4 +1,4 @@
-import type { ReportedSpan } from './protocol.js';
+import type { ReportedSpan } from './protocol.ts';
 
 /** How many traces are kept. */
 const MAX_TRACES = 1000;

@@ -1,5 +1,5 @@
 import { defineState, expiresAt, map, orderedMap } from 'quorate/state';
-import { refusal, type Seat } from './booking.js';
+import { refusal, type Seat } from './booking.ts';
 
 const MAX_SEATS = 2;
 

@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import type { Calls } from 'quorate/state';
-import { Crowd } from '../helpers/crowd.js';
-import type { booking } from './booking.js';
+import { Crowd } from '../helpers/crowd.ts';
+import type { booking } from './booking.ts';
 
 /** A purchase that the cluster has acknowledged. */
 export interface Sale {

@@ -1,12 +1,12 @@
 /**
  * Runs `member.ts` as a child process of a `Cluster`. It answers the parent's queries, and exits when the parent does.
  */
-import { serveParent, sendToParent } from '../helpers/child-service.js';
-import type { Answers, Start } from './protocol.js';
+import { serveParent, sendToParent } from '../helpers/child-service.ts';
+import type { Answers, Start } from './protocol.ts';
 
 serveParent<Start>(async ({ environment }) => {
   Object.assign(process.env, environment);
-  const { member } = await import('./member.js');
+  const { member } = await import('./member.ts');
 
   const status = (): Answers['status'] => {
     const { role, state } = member.status();

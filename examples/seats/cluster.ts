@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseAddress } from 'quorate/core';
-import { ChildProgram } from '../helpers/child-program.js';
-import { ExampleError } from '../helpers/errors.js';
-import { freeAddresses } from '../helpers/free-addresses.js';
-import type { Answers, Start } from './protocol.js';
+import { ChildProgram } from '../helpers/child-program.ts';
+import { ExampleError } from '../helpers/errors.ts';
+import { freeAddresses } from '../helpers/free-addresses.ts';
+import type { Answers, Start } from './protocol.ts';
 
 export const IDS = ['a', 'b', 'c'] as const;
 export type Id = (typeof IDS)[number];

@@ -5,13 +5,13 @@
 import { Command } from 'commander';
 import type { StateClient } from 'quorate/state';
 import { connect } from 'quorate/state/node';
-import { parseArguments, strict } from '../helpers/command-line.js';
-import { createPrinter, type Print } from '../helpers/faults.js';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { booking } from './booking.js';
-import { Buyers } from './buyers.js';
-import { Cluster, describeStep, IDS, type Release } from './cluster.js';
-import { judge } from './verdict.js';
+import { parseArguments, strict } from '../helpers/command-line.ts';
+import { createPrinter, type Print } from '../helpers/faults.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { booking } from './booking.ts';
+import { Buyers } from './buyers.ts';
+import { Cluster, describeStep, IDS, type Release } from './cluster.ts';
+import { judge } from './verdict.ts';
 
 const BUYERS = 16;
 

@@ -1,7 +1,7 @@
 import { openMember } from 'quorate/state/node';
 import { openWebSocketTransport } from 'quorate/transport/websocket/node';
-import { booking2 } from './booking-2.js';
-import { booking } from './booking.js';
+import { booking2 } from './booking-2.ts';
+import { booking } from './booking.ts';
 
 const { ID: id = 'a', MEMBERS = '{}', DIRECTORY: directory = id, PORT, ORIGIN, RELEASE } = process.env;
 const members = JSON.parse(MEMBERS) as Record<string, string>;

@@ -1,4 +1,4 @@
-import type { Seat } from './booking.js';
+import type { Seat } from './booking.ts';
 
 /** The startup message for a member process. */
 export interface Start {

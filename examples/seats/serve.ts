@@ -3,10 +3,10 @@
  */
 import { createInterface } from 'node:readline';
 import { Command } from 'commander';
-import { parseArguments, strict } from '../helpers/command-line.js';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { Cluster, describeStep, type Id } from './cluster.js';
-import { openSite } from './site.js';
+import { parseArguments, strict } from '../helpers/command-line.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { Cluster, describeStep, type Id } from './cluster.ts';
+import { openSite } from './site.ts';
 
 const COMMANDS = `Type a command:
   kill      kill the leader

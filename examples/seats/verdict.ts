@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Sale } from './buyers.js';
-import type { Contents } from './protocol.js';
+import type { Sale } from './buyers.ts';
+import type { Contents } from './protocol.ts';
 
 /** The result of comparing the members' data with the acknowledged purchases. */
 export interface Verdict {

@@ -9,7 +9,7 @@ import { fetchListener, GracefulServer } from 'quorate/http/node';
 import { openInspection } from 'quorate/inspect/node';
 import { rpcServer } from 'quorate/rpc';
 import { httpHandler } from 'quorate/rpc/http';
-import { shopState, startShop } from './shop.js';
+import { shopState, startShop } from './shop.ts';
 
 const { QUORATE_URL: url = 'memory:', ID: id, DATA: directory = `./data-${id}`, PORT = 8080, JOIN } = process.env;
 const state = /^(memory|quorate):/.test(url) ? shopState : undefined;

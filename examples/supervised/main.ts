@@ -11,10 +11,10 @@ import { fileURLToPath } from 'node:url';
 import type { Part } from 'quorate/inspect';
 import type { OpenInspection } from 'quorate/inspect/node';
 import { openAgent, type Agent } from 'quorate/supervisor';
-import { freeAddresses } from '../helpers/free-addresses.js';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { Load } from './load.js';
-import { parseOptions, type Options } from './options.js';
+import { freeAddresses } from '../helpers/free-addresses.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { Load } from './load.ts';
+import { parseOptions, type Options } from './options.ts';
 
 const MEMBER = fileURLToPath(new URL('./member.ts', import.meta.url));
 

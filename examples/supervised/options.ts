@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { parseArguments, strict, wholeNumber } from '../helpers/command-line.js';
+import { parseArguments, strict, wholeNumber } from '../helpers/command-line.ts';
 
 /** The command-line options. */
 export interface Options {

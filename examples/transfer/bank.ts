@@ -4,7 +4,7 @@ import Sqlite from 'libsql';
 import { RequestError } from 'quorate/host';
 import { implement, type Implementation } from 'quorate/rpc';
 import { BranchFence, sqliteDatabase, type FencedOperation } from 'quorate/transaction';
-import { bank, type Change, type BankFaults } from './contracts.js';
+import { bank, type Change, type BankFaults } from './contracts.ts';
 
 /** The opening balances at each bank. The `closed` account rejects all changes. */
 const ACCOUNTS = { ann: 1000, ben: 1000, eve: 10, closed: 0 };

@@ -1,6 +1,6 @@
-import { Crowd } from '../helpers/crowd.js';
-import { BANKS, type Account, type Receipt, type Transfer } from './contracts.js';
-import type { BankingSystem } from './town.js';
+import { Crowd } from '../helpers/crowd.ts';
+import { BANKS, type Account, type Receipt, type Transfer } from './contracts.ts';
+import type { BankingSystem } from './town.ts';
 
 /** Customers who move money between banks. */
 export type Customers = Crowd<Transfer, Receipt>;

@@ -1,5 +1,5 @@
-import type { Faults } from '../helpers/faults.js';
-import type { BankingSystem } from './town.js';
+import type { Faults } from '../helpers/faults.ts';
+import type { BankingSystem } from './town.ts';
 
 /** The faults that the user can toggle, by name. */
 export const FAULTS: Faults<BankingSystem> = {

@@ -3,14 +3,14 @@
  * takes effect in both banks or in neither. The banks and the teller are separate processes, and you can toggle faults.
  * At the end, every balance is compared with the receipts.
  */
-import { runFaults, createPrinter, type FaultOptions, type Print } from '../helpers/faults.js';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { TransactionLogs } from '../helpers/stories.js';
-import { BANKS } from './contracts.js';
-import { changeOf, startCustomers, type Customers } from './customers.js';
-import { FAULTS } from './faults.js';
-import { parseOptions } from './options.js';
-import { BankingSystem } from './town.js';
+import { runFaults, createPrinter, type FaultOptions, type Print } from '../helpers/faults.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { TransactionLogs } from '../helpers/stories.ts';
+import { BANKS } from './contracts.ts';
+import { changeOf, startCustomers, type Customers } from './customers.ts';
+import { FAULTS } from './faults.ts';
+import { parseOptions } from './options.ts';
+import { BankingSystem } from './town.ts';
 
 /** Runs the example and returns the exit code. */
 async function main(): Promise<number> {

@@ -1,5 +1,5 @@
-import { parseFaultOptions, type FaultOptions } from '../helpers/faults.js';
-import { FAULTS } from './faults.js';
+import { parseFaultOptions, type FaultOptions } from '../helpers/faults.ts';
+import { FAULTS } from './faults.ts';
 
 /**
  * Parses the command-line arguments. `--help` prints the usage and exits.

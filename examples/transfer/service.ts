@@ -1,9 +1,9 @@
 /** One process of the example: a bank, or the teller. */
 import { rpcClient } from 'quorate/rpc';
-import { serveProcess } from '../helpers/service-process.js';
-import { openBank } from './bank.js';
-import { bank, BANKS } from './contracts.js';
-import { openTeller } from './teller.js';
+import { serveProcess } from '../helpers/service-process.ts';
+import { openBank } from './bank.ts';
+import { bank, BANKS } from './contracts.ts';
+import { openTeller } from './teller.ts';
 
 serveProcess(async ({ name, directory }, transport) => {
   if (name !== 'teller') return openBank(directory, name);

@@ -3,8 +3,8 @@ import Sqlite from 'libsql';
 import { isQuorateError } from 'quorate/core';
 import { implement, type Implementation } from 'quorate/rpc';
 import { openCoordinator, saga, sqliteDatabase, TransactionTable, type StepContext } from 'quorate/transaction';
-import { note } from '../helpers/stories.js';
-import { teller, type Account, type BankClient, type Change, type Transfer } from './contracts.js';
+import { note } from '../helpers/stories.ts';
+import { teller, type Account, type BankClient, type Change, type Transfer } from './contracts.ts';
 
 /** Coordinates transfers as sagas, and stores their progress in its own database. */
 export async function openTeller(

@@ -1,6 +1,6 @@
 import type { ServiceClient } from 'quorate/rpc';
-import { Processes } from '../helpers/processes.js';
-import { bank, BANKS, teller, type BankClient } from './contracts.js';
+import { Processes } from '../helpers/processes.ts';
+import { bank, BANKS, teller, type BankClient } from './contracts.ts';
 
 /** Two banks and a teller, each a process that can be killed and started again. */
 export class BankingSystem implements AsyncDisposable {

@@ -10,8 +10,8 @@ import {
   type Branch,
   type BranchContext,
 } from 'quorate/transaction';
-import { note } from '../helpers/stories.js';
-import { agency, SELLERS, type SellerClient, type Trip } from './contracts.js';
+import { note } from '../helpers/stories.ts';
+import { agency, SELLERS, type SellerClient, type Trip } from './contracts.ts';
 
 /**
  * Books all parts of a trip or none, using try-confirm-cancel (TCC). Stores each trip's progress in its own database.

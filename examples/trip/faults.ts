@@ -1,6 +1,6 @@
-import type { Faults } from '../helpers/faults.js';
-import type { Processes } from '../helpers/processes.js';
-import { seller } from './contracts.js';
+import type { Faults } from '../helpers/faults.ts';
+import type { Processes } from '../helpers/processes.ts';
+import { seller } from './contracts.ts';
 
 /** The faults that the user can toggle, by name. */
 export const FAULTS: Faults<Processes> = {

@@ -3,13 +3,13 @@
  * gets all three or none. The sellers and the agency are separate processes, and you can toggle faults. At the end, the
  * inventory is compared with the bookings.
  */
-import { Crowd } from '../helpers/crowd.js';
-import { parseFaultOptions, runFaults, createPrinter, type FaultOptions, type Print } from '../helpers/faults.js';
-import { Processes } from '../helpers/processes.js';
-import { interrupted, runProgram } from '../helpers/program.js';
-import { TransactionLogs } from '../helpers/stories.js';
-import { agency, DAYS, seller, SELLERS, type Booking, type Trip } from './contracts.js';
-import { FAULTS } from './faults.js';
+import { Crowd } from '../helpers/crowd.ts';
+import { parseFaultOptions, runFaults, createPrinter, type FaultOptions, type Print } from '../helpers/faults.ts';
+import { Processes } from '../helpers/processes.ts';
+import { interrupted, runProgram } from '../helpers/program.ts';
+import { TransactionLogs } from '../helpers/stories.ts';
+import { agency, DAYS, seller, SELLERS, type Booking, type Trip } from './contracts.ts';
+import { FAULTS } from './faults.ts';
 
 /** Runs the example and returns the exit code. */
 async function main(): Promise<number> {

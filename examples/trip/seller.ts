@@ -3,7 +3,7 @@ import Sqlite from 'libsql';
 import { RequestError } from 'quorate/host';
 import { implement, type Implementation } from 'quorate/rpc';
 import { BranchFence, sqliteDatabase } from 'quorate/transaction';
-import { DAYS, seller, type Part } from './contracts.js';
+import { DAYS, seller, type Part } from './contracts.ts';
 
 /** Each seller's daily capacity. Cars sell out first. */
 const CAPACITY: Readonly<Record<string, number>> = { flight: 30, hotel: 25, car: 20 };

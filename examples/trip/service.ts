@@ -1,9 +1,9 @@
 /** One process of the example: a seller, or the agency. */
 import { rpcClient } from 'quorate/rpc';
-import { serveProcess } from '../helpers/service-process.js';
-import { openAgency } from './agency.js';
-import { seller, SELLERS } from './contracts.js';
-import { openSeller } from './seller.js';
+import { serveProcess } from '../helpers/service-process.ts';
+import { openAgency } from './agency.ts';
+import { seller, SELLERS } from './contracts.ts';
+import { openSeller } from './seller.ts';
 
 serveProcess(async ({ name, directory }, transport) => {
   if (name !== 'agency') return openSeller(directory, name);

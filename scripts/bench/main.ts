@@ -1,11 +1,11 @@
 import { readdirSync } from 'node:fs';
 import { SingleBar } from 'cli-progress';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
-import { chooseBuilds, DEFAULT_BUILDS, isBuildName } from '../../bench/compare/builds.js';
-import { DEFAULTS, runSuite, SAME_BUILD, type Report, type Result, type Suite } from '../../bench/harness.js';
-import { median } from '../../bench/statistics.js';
-import { installBenchPackages } from './packages.js';
-import { formatTable } from './table.js';
+import { chooseBuilds, DEFAULT_BUILDS, isBuildName } from '../../bench/compare/builds.ts';
+import { DEFAULTS, runSuite, SAME_BUILD, type Report, type Result, type Suite } from '../../bench/harness.ts';
+import { median } from '../../bench/statistics.ts';
+import { installBenchPackages } from './packages.ts';
+import { formatTable } from './table.ts';
 
 interface Flags {
   readonly seconds?: number;

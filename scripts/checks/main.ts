@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { installBenchPackages } from '../bench/packages.js';
+import { installBenchPackages } from '../bench/packages.ts';
 
 interface Outcome {
   readonly step: string;

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { formatTable } from '../bench/table.js';
+import { formatTable } from '../bench/table.ts';
 
 /** One entry in the output of `size-limit --json`. */
 interface SizeResult {

@@ -1,5 +1,5 @@
 /** Writes the error codes guide: `npm run docs:errors`. */
 import { writeFileSync } from 'node:fs';
-import { errorsPage, PAGE } from './errors-page.js';
+import { errorsPage, PAGE } from './errors-page.ts';
 
 writeFileSync(PAGE, await errorsPage());

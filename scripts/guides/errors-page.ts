@@ -1,8 +1,8 @@
 /** Generates the error codes guide from the error table and its source comments. */
 import { readFileSync } from 'node:fs';
-import { ERRORS, type ErrorCode } from '../../src/base/core/error-table.js';
-import { httpStatusOf, QuorateError } from '../../src/entries/core.js';
-import { formatAs } from './format.js';
+import { ERRORS, type ErrorCode } from '../../src/base/core/error-table.ts';
+import { httpStatusOf, QuorateError } from '../../src/entries/core.ts';
+import { formatAs } from './format.ts';
 
 /** The path of the generated page. */
 export const PAGE = new URL('../../docs/guide/errors.md', import.meta.url);

@@ -9,9 +9,9 @@ import {
   weighted,
   type QuorumSystem,
   type ReadWriteSystem,
-} from '../../src/entries/quorum.js';
-import { failureProbability, load, minimalQuorums, resilience } from '../../src/entries/quorum/analysis.js';
-import { formatAs } from './format.js';
+} from '../../src/entries/quorum.ts';
+import { failureProbability, load, minimalQuorums, resilience } from '../../src/entries/quorum/analysis.ts';
+import { formatAs } from './format.ts';
 
 const BEGIN = '<!-- computed by npm run docs:quorum -->';
 const END = '<!-- end of what is computed -->';

@@ -1,10 +1,10 @@
 import { mkdirSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { entries } from '../entries.js';
-import type { Shard } from '../tests/shard.js';
+import type { Shard } from '../tests/shard.ts';
 import { countTests, failures, readReport } from '../tests/report.js';
-import type { ProcessRunner, ProcessResult } from './children.js';
-import { findRuntime, type InstalledRuntime, type Runtime } from './runtimes.js';
+import type { ProcessRunner, ProcessResult } from './children.ts';
+import { findRuntime, type InstalledRuntime, type Runtime } from './runtimes.ts';
 
 const PROGRAM_MS = 120_000;
 const TESTS_MS = 3_600_000;

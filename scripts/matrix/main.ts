@@ -6,12 +6,12 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { ProcessRunner } from './children.js';
-import { runEntry, type Outcome } from './entry.js';
-import { parseOptions, type Options } from './options.js';
-import { copyCheckout, makeProject } from './package.js';
-import { MatrixProgress } from './progress.js';
-import { formatProblems, hasPassed, table } from './report.js';
+import { ProcessRunner } from './children.ts';
+import { runEntry, type Outcome } from './entry.ts';
+import { parseOptions, type Options } from './options.ts';
+import { copyCheckout, makeProject } from './package.ts';
+import { MatrixProgress } from './progress.ts';
+import { formatProblems, hasPassed, table } from './report.ts';
 
 /** Signals that stop the run, with their conventional exit codes. */
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;

@@ -1,6 +1,6 @@
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
-import { parseShard, type Shard } from '../tests/shard.js';
-import { runtimes, type Runtime } from './runtimes.js';
+import { parseShard, type Shard } from '../tests/shard.ts';
+import { runtimes, type Runtime } from './runtimes.ts';
 
 /** The command-line options. */
 export interface Options {

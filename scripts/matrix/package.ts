@@ -1,7 +1,7 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { Authority } from '../../examples/replicated-kv/certificates.js';
-import type { ProcessRunner } from './children.js';
+import { Authority } from '../../examples/replicated-kv/certificates.ts';
+import type { ProcessRunner } from './children.ts';
 
 const BUILD_MS = 300_000;
 

@@ -1,5 +1,5 @@
-import { formatTable } from '../bench/table.js';
-import type { Outcome } from './entry.js';
+import { formatTable } from '../bench/table.ts';
+import type { Outcome } from './entry.ts';
 
 /** Formats the results as a table with one row per runtime. */
 export function table(outcomes: readonly Outcome[]): string {

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ProcessRunner, ProcessResult } from './children.js';
+import type { ProcessRunner, ProcessResult } from './children.ts';
 
 /** A JavaScript runtime that the package must support. */
 export interface Runtime {

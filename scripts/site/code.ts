@@ -1,4 +1,4 @@
-import { formatAs } from '../guides/format.js';
+import { formatAs } from '../guides/format.ts';
 
 const BLOCK = /(?<=^```[tj]s\b.*\n)[^]*?(?=^```$)/gm;
 const TRAILING_COMMENT = /^( *)(\S.*?) (\/\/ .*)$/;

@@ -3,8 +3,8 @@ import { execSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { Command } from 'commander';
-import { withNarrowCode } from './code.js';
-import { buildPlayground } from './playground.js';
+import { withNarrowCode } from './code.ts';
+import { buildPlayground } from './playground.ts';
 
 const SITE = 'docs/site';
 /** Where all pages are gathered for VitePress. */

@@ -4,7 +4,7 @@
  *
  * @module app
  */
-export { stopOnSignals } from '../base/waiting/shutdown.js';
-export type { App, AppSettings, AppStatus, RunningApp } from '../services/app/app.js';
-export { openApp } from '../services/app/node/open.js';
-export type { AppOptions, DatabaseAppOptions } from '../services/app/node/options.js';
+export { stopOnSignals } from '../base/waiting/shutdown.ts';
+export type { App, AppSettings, AppStatus, RunningApp } from '../services/app/app.ts';
+export { openApp } from '../services/app/node/open.ts';
+export type { AppOptions, DatabaseAppOptions } from '../services/app/node/options.ts';

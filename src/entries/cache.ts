@@ -3,8 +3,8 @@
  *
  * @module cache
  */
-export { BloomFilter, type BloomFilterOptions, type BloomFilterStatus } from '../traffic/cache/bloom-filter.js';
-export { Cache } from '../traffic/cache/cache.js';
+export { BloomFilter, type BloomFilterOptions, type BloomFilterStatus } from '../traffic/cache/bloom-filter.ts';
+export { Cache } from '../traffic/cache/cache.ts';
 export type {
   CacheOptions,
   CacheStatus,
@@ -13,8 +13,8 @@ export type {
   LoadContext,
   Loader,
   SetOptions,
-} from '../traffic/cache/options.js';
-export type { Entry, EvictionPolicy, EvictionPolicyClass } from '../traffic/cache/entry.js';
-export { Lru } from '../traffic/cache/lru.js';
-export { Sieve } from '../traffic/cache/sieve.js';
-export { WTinyLfu } from '../traffic/cache/w-tiny-lfu.js';
+} from '../traffic/cache/options.ts';
+export type { Entry, EvictionPolicy, EvictionPolicyClass } from '../traffic/cache/entry.ts';
+export { Lru } from '../traffic/cache/lru.ts';
+export { Sieve } from '../traffic/cache/sieve.ts';
+export { WTinyLfu } from '../traffic/cache/w-tiny-lfu.ts';

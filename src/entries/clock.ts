@@ -14,20 +14,20 @@ export {
   isCausalContext,
   mergeContext,
   newestCount,
-} from '../base/clock/context.js';
-export type { CausalContext } from '../base/clock/context.js';
-export { dottedValues, dottedVector, isDottedVersions, mergeDotted, writeDotted } from '../base/clock/dotted.js';
-export type { DottedVersion, DottedVersions } from '../base/clock/dotted.js';
+} from '../base/clock/context.ts';
+export type { CausalContext } from '../base/clock/context.ts';
+export { dottedValues, dottedVector, isDottedVersions, mergeDotted, writeDotted } from '../base/clock/dotted.ts';
+export type { DottedVersion, DottedVersions } from '../base/clock/dotted.ts';
 export {
   compareHybridTimestamps,
   decodeHybridTimestamp,
   encodeHybridTimestamp,
   HybridClock,
   isHybridTimestamp,
-} from '../base/clock/hybrid.js';
-export type { HybridClockOptions, HybridTimestamp } from '../base/clock/hybrid.js';
-export { compareLamportTimestamps, LamportClock } from '../base/clock/lamport.js';
-export type { LamportClockOptions, LamportTimestamp } from '../base/clock/lamport.js';
+} from '../base/clock/hybrid.ts';
+export type { HybridClockOptions, HybridTimestamp } from '../base/clock/hybrid.ts';
+export { compareLamportTimestamps, LamportClock } from '../base/clock/lamport.ts';
+export type { LamportClockOptions, LamportTimestamp } from '../base/clock/lamport.ts';
 export {
   compareVectors,
   decodeVector,
@@ -36,6 +36,6 @@ export {
   isVersionVector,
   mergeVectors,
   pruneVector,
-} from '../base/clock/vector.js';
-export type { CausalOrder, VersionVector } from '../base/clock/vector.js';
-export { MalformedError } from '../base/core/errors.js';
+} from '../base/clock/vector.ts';
+export type { CausalOrder, VersionVector } from '../base/clock/vector.ts';
+export { MalformedError } from '../base/core/errors.ts';

@@ -4,8 +4,8 @@
  *
  * @module codec
  */
-export type { Codec } from '../base/core/codec.js';
-export { ByteReader, ByteWriter } from '../base/codec/bytes.js';
-export { NotEncodableError } from '../base/codec/encode-error.js';
-export { messagePackCodec, type MessagePackOptions } from '../base/codec/messagepack.js';
-export { MalformedError } from '../base/core/errors.js';
+export type { Codec } from '../base/core/codec.ts';
+export { ByteReader, ByteWriter } from '../base/codec/bytes.ts';
+export { NotEncodableError } from '../base/codec/encode-error.ts';
+export { messagePackCodec, type MessagePackOptions } from '../base/codec/messagepack.ts';
+export { MalformedError } from '../base/core/errors.ts';

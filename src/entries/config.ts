@@ -4,10 +4,10 @@
  *
  * @module config
  */
-export { openConfig } from '../base/config/config.js';
-export type { Config, ConfigListener, ConfigOptions, ConfigStatus } from '../base/config/config.js';
-export { ConfigError, type ConfigProblem } from '../base/config/config-error.js';
-export { Secret, secret } from '../base/config/secret.js';
-export { sharedSettings, type NumberedSettings, type VersionedSettings } from '../base/config/shared-settings.js';
-export { defaults } from '../base/config/source.js';
-export type { ConfigLayer, ConfigSource, ConfigSourceListener, ConfigValues } from '../base/config/source.js';
+export { openConfig } from '../base/config/config.ts';
+export type { Config, ConfigListener, ConfigOptions, ConfigStatus } from '../base/config/config.ts';
+export { ConfigError, type ConfigProblem } from '../base/config/config-error.ts';
+export { Secret, secret } from '../base/config/secret.ts';
+export { sharedSettings, type NumberedSettings, type VersionedSettings } from '../base/config/shared-settings.ts';
+export { defaults } from '../base/config/source.ts';
+export type { ConfigLayer, ConfigSource, ConfigSourceListener, ConfigValues } from '../base/config/source.ts';

@@ -4,46 +4,46 @@
  *
  * @module coordination
  */
-export { Barrier } from '../services/coordination/recipes/barrier.js';
-export type { StoreOptions } from '../services/coordination/background.js';
-export { createStore } from '../services/coordination/create-store.js';
-export type { LockOptions, LockRunOptions } from '../services/coordination/waits.js';
-export { Election, type ElectionRunOptions } from '../services/coordination/recipes/election.js';
-export type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../services/coordination/engine.js';
-export { StoredEntry, type Entry } from '../services/coordination/entry.js';
-export { unavailableError } from '../io/client/errors.js';
-export { conflictError, notHeldError, SessionLostError } from '../services/coordination/errors.js';
-export { Fence, type Fenced, type FenceState } from '../services/coordination/recipes/fence.js';
-export type { Grant } from '../services/coordination/recipes/grant.js';
-export { IdBlocks, type IdBlock, type IdBlocksOptions } from '../services/coordination/recipes/id-blocks.js';
-export { HeldLocks, lockAll } from '../services/coordination/recipes/lock-all.js';
-export { memoryStore, type MemoryStoreOptions } from '../services/coordination/memory-engine.js';
-export { Mutex, type MutexOptions } from '../services/coordination/recipes/mutex.js';
-export { NodeNumbers } from '../services/coordination/recipes/node-numbers.js';
-export type { NodeNumber, NodeNumbersOptions } from '../services/coordination/recipes/node-numbers.js';
-export type { Holder, OwnerOptions } from '../services/coordination/recipes/queue.js';
-export { QueueLock } from '../services/coordination/recipes/queue-lock.js';
-export { ReadWriteLock } from '../services/coordination/recipes/read-write-lock.js';
-export { MemberRegistry } from '../services/coordination/recipes/member-registry.js';
-export type { Registration } from '../services/coordination/recipes/registration.js';
-export { Registry } from '../services/coordination/recipes/registry.js';
-export type { RegistryEndpointsOptions, RegistryOptions } from '../services/coordination/recipes/registry.js';
-export { Semaphore } from '../services/coordination/recipes/semaphore.js';
+export { Barrier } from '../services/coordination/recipes/barrier.ts';
+export type { StoreOptions } from '../services/coordination/background.ts';
+export { createStore } from '../services/coordination/create-store.ts';
+export type { LockOptions, LockRunOptions } from '../services/coordination/waits.ts';
+export { Election, type ElectionRunOptions } from '../services/coordination/recipes/election.ts';
+export type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../services/coordination/engine.ts';
+export { StoredEntry, type Entry } from '../services/coordination/entry.ts';
+export { unavailableError } from '../io/client/errors.ts';
+export { conflictError, notHeldError, SessionLostError } from '../services/coordination/errors.ts';
+export { Fence, type Fenced, type FenceState } from '../services/coordination/recipes/fence.ts';
+export type { Grant } from '../services/coordination/recipes/grant.ts';
+export { IdBlocks, type IdBlock, type IdBlocksOptions } from '../services/coordination/recipes/id-blocks.ts';
+export { HeldLocks, lockAll } from '../services/coordination/recipes/lock-all.ts';
+export { memoryStore, type MemoryStoreOptions } from '../services/coordination/memory-engine.ts';
+export { Mutex, type MutexOptions } from '../services/coordination/recipes/mutex.ts';
+export { NodeNumbers } from '../services/coordination/recipes/node-numbers.ts';
+export type { NodeNumber, NodeNumbersOptions } from '../services/coordination/recipes/node-numbers.ts';
+export type { Holder, OwnerOptions } from '../services/coordination/recipes/queue.ts';
+export { QueueLock } from '../services/coordination/recipes/queue-lock.ts';
+export { ReadWriteLock } from '../services/coordination/recipes/read-write-lock.ts';
+export { MemberRegistry } from '../services/coordination/recipes/member-registry.ts';
+export type { Registration } from '../services/coordination/recipes/registration.ts';
+export { Registry } from '../services/coordination/recipes/registry.ts';
+export type { RegistryEndpointsOptions, RegistryOptions } from '../services/coordination/recipes/registry.ts';
+export { Semaphore } from '../services/coordination/recipes/semaphore.ts';
 export type {
   RegisteredInstance,
   ServiceInstance,
   ServiceRegistration,
   ServiceRegistry,
-} from '../services/coordination/recipes/service-instance.js';
-export type { ServerStoreOptions } from '../services/coordination/server.js';
-export type { Session, SessionOptions } from '../services/coordination/session.js';
-export { Settings } from '../services/coordination/recipes/settings.js';
+} from '../services/coordination/recipes/service-instance.ts';
+export type { ServerStoreOptions } from '../services/coordination/server.ts';
+export type { Session, SessionOptions } from '../services/coordination/session.ts';
+export { Settings } from '../services/coordination/recipes/settings.ts';
 export type {
   SetOptions,
   SettingsCache,
   SettingsOptions,
   SettingsVersion,
-} from '../services/coordination/recipes/settings.js';
+} from '../services/coordination/recipes/settings.ts';
 export type {
   CoordinationStore,
   Enqueued,
@@ -56,16 +56,16 @@ export type {
   WatchEvent,
   WatchOptions,
   WriteOptions,
-} from '../services/coordination/store.js';
-export type { EngineTlsOptions } from '../io/client/tls.js';
-export type { ChangesAfter, StoreChange } from '../services/coordination/watches.js';
-export type { TaskState } from '../services/coordination/recipes/tasks/record.js';
-export type { TaskFailure } from '../services/coordination/recipes/tasks/rules.js';
-export type { Task } from '../services/coordination/recipes/tasks/task.js';
-export { Tasks } from '../services/coordination/recipes/tasks/tasks.js';
+} from '../services/coordination/store.ts';
+export type { EngineTlsOptions } from '../io/client/tls.ts';
+export type { ChangesAfter, StoreChange } from '../services/coordination/watches.ts';
+export type { TaskState } from '../services/coordination/recipes/tasks/record.ts';
+export type { TaskFailure } from '../services/coordination/recipes/tasks/rules.ts';
+export type { Task } from '../services/coordination/recipes/tasks/task.ts';
+export { Tasks } from '../services/coordination/recipes/tasks/tasks.ts';
 export type {
   AddTaskOptions,
   TasksOptions,
   TaskStatus,
   WorkOptions,
-} from '../services/coordination/recipes/tasks/tasks.js';
+} from '../services/coordination/recipes/tasks/tasks.ts';

@@ -4,10 +4,10 @@
  *
  * @module detector
  */
-export { Bertier, type BertierOptions } from '../traffic/detector/bertier.js';
-export { ChenNfdE, type ChenNfdEOptions } from '../traffic/detector/chen-nfd-e.js';
-export { ChenNfdS, type ChenNfdSOptions } from '../traffic/detector/chen-nfd-s.js';
-export { configureNfdE, configureNfdS, UnattainableQualityError } from '../traffic/detector/configure.js';
+export { Bertier, type BertierOptions } from '../traffic/detector/bertier.ts';
+export { ChenNfdE, type ChenNfdEOptions } from '../traffic/detector/chen-nfd-e.ts';
+export { ChenNfdS, type ChenNfdSOptions } from '../traffic/detector/chen-nfd-s.ts';
+export { configureNfdE, configureNfdS, UnattainableQualityError } from '../traffic/detector/configure.ts';
 export type {
   MistakeRequirements,
   NfdEConfiguration,
@@ -15,22 +15,22 @@ export type {
   NfdSConfiguration,
   NfdSRequirements,
   QualityRequirement,
-} from '../traffic/detector/configure.js';
-export { empiricalDelay, exponentialDelay } from '../traffic/detector/link.js';
-export type { DelayDistribution, DelayMoments, LinkBehaviour, UnsynchronisedLink } from '../traffic/detector/link.js';
-export type { ExpectedArrivalOptions } from '../traffic/detector/expected-arrival.js';
-export type { FailureDetector } from '../traffic/detector/failure-detector.js';
-export { FixedTimeout, type FixedTimeoutOptions } from '../traffic/detector/fixed-timeout.js';
-export { LinkStatistics, type LinkEstimate, type LinkStatisticsOptions } from '../traffic/detector/link-statistics.js';
-export { MissedChecks, type MissedChecksOptions } from '../traffic/detector/missed-checks.js';
-export { ExponentialPhi, LogisticPhi, NormalPhi } from '../traffic/detector/phi-accrual.js';
-export type { DeviationPhiOptions, ExponentialPhiOptions, PhiAccrualOptions } from '../traffic/detector/phi-accrual.js';
-export { qualityOfNfdE, qualityOfNfdS } from '../traffic/detector/quality-of-service.js';
+} from '../traffic/detector/configure.ts';
+export { empiricalDelay, exponentialDelay } from '../traffic/detector/link.ts';
+export type { DelayDistribution, DelayMoments, LinkBehaviour, UnsynchronisedLink } from '../traffic/detector/link.ts';
+export type { ExpectedArrivalOptions } from '../traffic/detector/expected-arrival.ts';
+export type { FailureDetector } from '../traffic/detector/failure-detector.ts';
+export { FixedTimeout, type FixedTimeoutOptions } from '../traffic/detector/fixed-timeout.ts';
+export { LinkStatistics, type LinkEstimate, type LinkStatisticsOptions } from '../traffic/detector/link-statistics.ts';
+export { MissedChecks, type MissedChecksOptions } from '../traffic/detector/missed-checks.ts';
+export { ExponentialPhi, LogisticPhi, NormalPhi } from '../traffic/detector/phi-accrual.ts';
+export type { DeviationPhiOptions, ExponentialPhiOptions, PhiAccrualOptions } from '../traffic/detector/phi-accrual.ts';
+export { qualityOfNfdE, qualityOfNfdS } from '../traffic/detector/quality-of-service.ts';
 export type {
   MistakeQuality,
   NfdEQuality,
   NfdEQualityOptions,
   NfdSQuality,
   NfdSQualityOptions,
-} from '../traffic/detector/quality-of-service.js';
-export { TwoWindow, type TwoWindowOptions } from '../traffic/detector/two-window.js';
+} from '../traffic/detector/quality-of-service.ts';
+export { TwoWindow, type TwoWindowOptions } from '../traffic/detector/two-window.ts';

@@ -4,9 +4,9 @@
  *
  * @module health
  */
-export type { Endpoint } from '../traffic/members/endpoint.js';
-export { allOf, heartbeatHealth, type HealthSource } from '../traffic/health/health-source.js';
-export { HealthChecks, countResult } from '../traffic/health/health-checks.js';
+export type { Endpoint } from '../traffic/members/endpoint.ts';
+export { allOf, heartbeatHealth, type HealthSource } from '../traffic/health/health-source.ts';
+export { HealthChecks, countResult } from '../traffic/health/health-checks.ts';
 export type {
   HealthCheck,
   HealthChecksOptions,
@@ -14,8 +14,8 @@ export type {
   HealthCheckStatus,
   Thresholds,
   ThresholdState,
-} from '../traffic/health/health-checks.js';
-export { OutlierDetector } from '../traffic/health/outlier-detector.js';
+} from '../traffic/health/health-checks.ts';
+export { OutlierDetector } from '../traffic/health/outlier-detector.ts';
 export type {
   EjectionReason,
   FailurePercentageOptions,
@@ -23,11 +23,11 @@ export type {
   OutlierDetectorOptions,
   OutlierStatus,
   SuccessRateOptions,
-} from '../traffic/health/outlier-detector.js';
-export { rollingRestart, RollingRestartError } from '../traffic/health/rolling-restart.js';
+} from '../traffic/health/outlier-detector.ts';
+export { rollingRestart, RollingRestartError } from '../traffic/health/rolling-restart.ts';
 export type {
   RestartActions,
   RestartProgress,
   RestartStep,
   RollingRestartOptions,
-} from '../traffic/health/restart-options.js';
+} from '../traffic/health/restart-options.ts';

@@ -4,27 +4,27 @@
  *
  * @module host
  */
-export { AppliedLog, type AnyEntry, type AppliedLogOptions, type LogCommand } from '../replication/log/applied-log.js';
-export type { CallOptions } from '../io/requests/call-options.js';
-export { ChannelDriver, type ChannelDriverOptions, type NodeStatus } from '../io/driver/channel-driver.js';
-export { QuorateError } from '../base/core/errors.js';
-export { checkpoint } from '../io/driver/checkpoint.js';
-export { Driver, type DriverOptions } from '../io/driver/driver.js';
-export type { NodeEmitter } from '../io/driver/emitter.js';
-export { NotLeaderError } from '../replication/log/log-errors.js';
-export type { LogMachineCommand, LogMachineOutput, Refusal } from '../replication/log/log-machine.js';
-export type { LogMachineOptions } from '../replication/log/log-machine-options.js';
-export type { LogNodeOptions, ResolvedLogNodeOptions } from '../replication/log/log-options.js';
-export { MAX_ADDRESS_LENGTH, MAX_MEMBERS, type Member } from '../io/driver/members.js';
-export type { Membership } from '../replication/log/membership.js';
-export type { NodeOptions } from '../io/driver/node-options.js';
-export { OpenCalls, openCall, type OpenCall } from '../io/requests/open-calls.js';
-export type { PendingReadsOptions } from '../replication/log/pending-reads.js';
-export type { ChangeCommand } from '../replication/log/pending-requests.js';
-export { Proposals, type ProposalsOptions } from '../replication/log/proposals.js';
-export type { MemberProblem, MemberProblemReason } from '../replication/log/problems.js';
-export type { LogEndpointsOptions } from '../replication/log/member-sources.js';
-export { NotReadyError, type ReadyOptions } from '../replication/log/ready.js';
+export { AppliedLog, type AnyEntry, type AppliedLogOptions, type LogCommand } from '../replication/log/applied-log.ts';
+export type { CallOptions } from '../io/requests/call-options.ts';
+export { ChannelDriver, type ChannelDriverOptions, type NodeStatus } from '../io/driver/channel-driver.ts';
+export { QuorateError } from '../base/core/errors.ts';
+export { checkpoint } from '../io/driver/checkpoint.ts';
+export { Driver, type DriverOptions } from '../io/driver/driver.ts';
+export type { NodeEmitter } from '../io/driver/emitter.ts';
+export { NotLeaderError } from '../replication/log/log-errors.ts';
+export type { LogMachineCommand, LogMachineOutput, Refusal } from '../replication/log/log-machine.ts';
+export type { LogMachineOptions } from '../replication/log/log-machine-options.ts';
+export type { LogNodeOptions, ResolvedLogNodeOptions } from '../replication/log/log-options.ts';
+export { MAX_ADDRESS_LENGTH, MAX_MEMBERS, type Member } from '../io/driver/members.ts';
+export type { Membership } from '../replication/log/membership.ts';
+export type { NodeOptions } from '../io/driver/node-options.ts';
+export { OpenCalls, openCall, type OpenCall } from '../io/requests/open-calls.ts';
+export type { PendingReadsOptions } from '../replication/log/pending-reads.ts';
+export type { ChangeCommand } from '../replication/log/pending-requests.ts';
+export { Proposals, type ProposalsOptions } from '../replication/log/proposals.ts';
+export type { MemberProblem, MemberProblemReason } from '../replication/log/problems.ts';
+export type { LogEndpointsOptions } from '../replication/log/member-sources.ts';
+export { NotReadyError, type ReadyOptions } from '../replication/log/ready.ts';
 export type {
   ChangeMembersOptions,
   CommonLogEvents,
@@ -37,48 +37,48 @@ export type {
   MembershipRequest,
   ReplicatedLog,
   ReplicatedLogStatus,
-} from '../replication/log/replicated-log.js';
-export { openRequests, RequestError } from '../io/requests/request.js';
-export type { RequestOptions, Requests, RequestsOptions, RequestsStatus } from '../io/requests/request.js';
-export type { RequestContext, RequestHandler } from '../io/requests/serve.js';
+} from '../replication/log/replicated-log.ts';
+export { openRequests, RequestError } from '../io/requests/request.ts';
+export type { RequestOptions, Requests, RequestsOptions, RequestsStatus } from '../io/requests/request.ts';
+export type { RequestContext, RequestHandler } from '../io/requests/serve.ts';
 export type {
   LastSnapshot,
   SnapshotFailure,
   SnapshotTakingOptions,
   StoredSnapshot,
-} from '../replication/log/snapshot-taking.js';
-export type { AnyStateMachine, CommittedCommand, StateMachine } from '../replication/log/state-machine.js';
-export type { TracedProposal, TracedRequest, TracedService, TracedWork } from '../io/requests/traced.js';
+} from '../replication/log/snapshot-taking.ts';
+export type { AnyStateMachine, CommittedCommand, StateMachine } from '../replication/log/state-machine.ts';
+export type { TracedProposal, TracedRequest, TracedService, TracedWork } from '../io/requests/traced.ts';
 
 // Internal helpers that a release exported. They stay, for the programs that use them.
-export { /** @deprecated internal */ appendRecords } from '../io/driver/append-records.js';
-export { /** @deprecated internal */ checkpointChunks } from '../io/driver/checkpoint.js';
-export { /** @deprecated internal */ pendingCheckpoint as checkpointUnderWay } from '../io/driver/checkpoint.js';
-export { /** @deprecated internal */ chunksOf } from '../io/driver/checkpoint.js';
-export { /** @deprecated internal */ checkGroup } from '../io/driver/group.js';
-export { /** @deprecated internal */ maxPayloadBytes } from '../io/driver/group.js';
-export { /** @deprecated internal */ newIdentity } from '../io/driver/group.js';
-export { /** @deprecated internal */ changeInProgressError as changingError } from '../replication/log/log-errors.js';
-export { /** @deprecated internal */ invalidChangeError } from '../replication/log/log-errors.js';
-export { /** @deprecated internal */ journalLostError } from '../replication/log/log-errors.js';
-export { /** @deprecated internal */ lostChangeError } from '../replication/log/log-errors.js';
-export { /** @deprecated internal */ resolveLogNodeOptions } from '../replication/log/log-options.js';
-export { /** @deprecated internal */ MemberAddresses } from '../io/driver/member-addresses.js';
-export { /** @deprecated internal */ setAddresses } from '../io/driver/member-addresses.js';
-export { /** @deprecated internal */ checkMembers } from '../io/driver/members.js';
-export { /** @deprecated internal */ idsOf } from '../io/driver/members.js';
-export { /** @deprecated internal */ inOrder } from '../io/driver/members.js';
-export { /** @deprecated internal */ parseMembers } from '../io/driver/members.js';
-export { /** @deprecated internal */ sameMembers } from '../io/driver/members.js';
-export { /** @deprecated internal */ checkChange } from '../replication/log/membership.js';
-export { /** @deprecated internal */ isReachable } from '../replication/log/membership.js';
-export { /** @deprecated internal */ targetOf } from '../replication/log/membership.js';
-export { /** @deprecated internal */ withNewLearners as withStrangers } from '../replication/log/membership.js';
-export { /** @deprecated internal */ callListeners as tell } from '../io/driver/node-events.js';
-export { /** @deprecated internal */ emitFailure as tellFailure } from '../io/driver/node-events.js';
-export { /** @deprecated internal */ PendingReads } from '../replication/log/pending-reads.js';
-export { /** @deprecated internal */ PendingRequests } from '../replication/log/pending-requests.js';
-export { /** @deprecated internal */ encodeHeader } from '../replication/log/snapshot-header.js';
-export { /** @deprecated internal */ headerOf } from '../replication/log/snapshot-header.js';
-export { /** @deprecated internal */ openSnapshot } from '../replication/log/snapshot-header.js';
-export { /** @deprecated internal */ SnapshotTaking } from '../replication/log/snapshot-taking.js';
+export { /** @deprecated internal */ appendRecords } from '../io/driver/append-records.ts';
+export { /** @deprecated internal */ checkpointChunks } from '../io/driver/checkpoint.ts';
+export { /** @deprecated internal */ pendingCheckpoint as checkpointUnderWay } from '../io/driver/checkpoint.ts';
+export { /** @deprecated internal */ chunksOf } from '../io/driver/checkpoint.ts';
+export { /** @deprecated internal */ checkGroup } from '../io/driver/group.ts';
+export { /** @deprecated internal */ maxPayloadBytes } from '../io/driver/group.ts';
+export { /** @deprecated internal */ newIdentity } from '../io/driver/group.ts';
+export { /** @deprecated internal */ changeInProgressError as changingError } from '../replication/log/log-errors.ts';
+export { /** @deprecated internal */ invalidChangeError } from '../replication/log/log-errors.ts';
+export { /** @deprecated internal */ journalLostError } from '../replication/log/log-errors.ts';
+export { /** @deprecated internal */ lostChangeError } from '../replication/log/log-errors.ts';
+export { /** @deprecated internal */ resolveLogNodeOptions } from '../replication/log/log-options.ts';
+export { /** @deprecated internal */ MemberAddresses } from '../io/driver/member-addresses.ts';
+export { /** @deprecated internal */ setAddresses } from '../io/driver/member-addresses.ts';
+export { /** @deprecated internal */ checkMembers } from '../io/driver/members.ts';
+export { /** @deprecated internal */ idsOf } from '../io/driver/members.ts';
+export { /** @deprecated internal */ inOrder } from '../io/driver/members.ts';
+export { /** @deprecated internal */ parseMembers } from '../io/driver/members.ts';
+export { /** @deprecated internal */ sameMembers } from '../io/driver/members.ts';
+export { /** @deprecated internal */ checkChange } from '../replication/log/membership.ts';
+export { /** @deprecated internal */ isReachable } from '../replication/log/membership.ts';
+export { /** @deprecated internal */ targetOf } from '../replication/log/membership.ts';
+export { /** @deprecated internal */ withNewLearners as withStrangers } from '../replication/log/membership.ts';
+export { /** @deprecated internal */ callListeners as tell } from '../io/driver/node-events.ts';
+export { /** @deprecated internal */ emitFailure as tellFailure } from '../io/driver/node-events.ts';
+export { /** @deprecated internal */ PendingReads } from '../replication/log/pending-reads.ts';
+export { /** @deprecated internal */ PendingRequests } from '../replication/log/pending-requests.ts';
+export { /** @deprecated internal */ encodeHeader } from '../replication/log/snapshot-header.ts';
+export { /** @deprecated internal */ headerOf } from '../replication/log/snapshot-header.ts';
+export { /** @deprecated internal */ openSnapshot } from '../replication/log/snapshot-header.ts';
+export { /** @deprecated internal */ SnapshotTaking } from '../replication/log/snapshot-taking.ts';

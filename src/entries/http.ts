@@ -4,9 +4,9 @@
  *
  * @module http
  */
-export { balancedFetch, BalancedFetch } from '../traffic/http/balanced-fetch.js';
-export type { BalancedFetchOptions, Fetch } from '../traffic/http/balanced-fetch.js';
-export type { StickyBy, StickyOptions } from '../traffic/http/sticky.js';
-export { NoAnswerError, NoServerError, type FailedAttempt } from '../traffic/http/errors.js';
-export type { FixedServers, HttpChecks, HttpServer, ServersOptions } from '../traffic/http/server-options.js';
-export type { ServerStatus } from '../traffic/http/server.js';
+export { balancedFetch, BalancedFetch } from '../traffic/http/balanced-fetch.ts';
+export type { BalancedFetchOptions, Fetch } from '../traffic/http/balanced-fetch.ts';
+export type { StickyBy, StickyOptions } from '../traffic/http/sticky.ts';
+export { NoAnswerError, NoServerError, type FailedAttempt } from '../traffic/http/errors.ts';
+export type { FixedServers, HttpChecks, HttpServer, ServersOptions } from '../traffic/http/server-options.ts';
+export type { ServerStatus } from '../traffic/http/server.ts';

@@ -4,8 +4,8 @@
  *
  * @module id
  */
-export { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid, type WithGpidOrText } from '../base/id/gpid.js';
-export { canonicalIp } from '../base/id/ip.js';
-export { compareMessageIds, formatMessageId, messageIds, parseMessageId } from '../base/id/message-id.js';
-export type { MessageId, MessageIdLike, MessageIds, MessageIdsOptions } from '../base/id/message-id.js';
-export { MalformedError } from '../base/core/errors.js';
+export { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid, type WithGpidOrText } from '../base/id/gpid.ts';
+export { canonicalIp } from '../base/id/ip.ts';
+export { compareMessageIds, formatMessageId, messageIds, parseMessageId } from '../base/id/message-id.ts';
+export type { MessageId, MessageIdLike, MessageIds, MessageIdsOptions } from '../base/id/message-id.ts';
+export { MalformedError } from '../base/core/errors.ts';

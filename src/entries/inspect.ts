@@ -4,10 +4,10 @@
  *
  * @module inspect
  */
-export { inspect, type Inspection } from '../tools/inspect/inspect.js';
-export type { InspectOptions, MetricsSource } from '../tools/inspect/options.js';
-export type { Token } from '../traffic/http/tokens.js';
-export type { Parts, PartsOrEngines } from '../tools/inspect/parts.js';
+export { inspect, type Inspection } from '../tools/inspect/inspect.ts';
+export type { InspectOptions, MetricsSource } from '../tools/inspect/options.ts';
+export type { Token } from '../traffic/http/tokens.ts';
+export type { Parts, PartsOrEngines } from '../tools/inspect/parts.ts';
 export type {
   CommandArguments,
   Part,
@@ -16,14 +16,14 @@ export type {
   PartCommand,
   PartEvent,
   Verdict,
-} from '../tools/inspect/part.js';
-export type { CommandRecord } from '../tools/inspect/commands.js';
-export { balancerPart } from '../tools/inspect/kinds/balancer.js';
-export { coordinationPart } from '../tools/inspect/kinds/coordination.js';
-export type { DeadLetter, JobsView, QueueView } from '../tools/inspect/kinds/jobs.js';
-export type { GroupView, StreamsView } from '../tools/inspect/kinds/streams.js';
-export type { EngineView } from '../tools/inspect/kinds/engine-reader.js';
-export type { ClusterView, MemberView, StoreView } from '../tools/inspect/cluster.js';
-export type { InspectedEvent, MemberEvent } from '../tools/inspect/events.js';
-export type { Json } from '../tools/inspect/to-json.js';
-export type { Inspected } from '../tools/inspect/app.js';
+} from '../tools/inspect/part.ts';
+export type { CommandRecord } from '../tools/inspect/commands.ts';
+export { balancerPart } from '../tools/inspect/kinds/balancer.ts';
+export { coordinationPart } from '../tools/inspect/kinds/coordination.ts';
+export type { DeadLetter, JobsView, QueueView } from '../tools/inspect/kinds/jobs.ts';
+export type { GroupView, StreamsView } from '../tools/inspect/kinds/streams.ts';
+export type { EngineView } from '../tools/inspect/kinds/engine-reader.ts';
+export type { ClusterView, MemberView, StoreView } from '../tools/inspect/cluster.ts';
+export type { InspectedEvent, MemberEvent } from '../tools/inspect/events.ts';
+export type { Json } from '../tools/inspect/to-json.ts';
+export type { Inspected } from '../tools/inspect/app.ts';

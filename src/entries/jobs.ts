@@ -4,33 +4,33 @@
  *
  * @module jobs
  */
-export { Jobs } from '../services/jobs/jobs.js';
-export type { LinkOptions } from '../services/engine-client/link.js';
-export type { JobsOptions } from '../services/jobs/link.js';
-export type { ListJobsOptions, Queue, SendOptions } from '../services/jobs/queue.js';
-export type { QueueOptions, Retention } from '../services/jobs/rules.js';
-export type { QueueHealth, WaitReason } from '../services/jobs/health.js';
-export type { JobDraft, JobOptions, WithIsoTime } from '../services/jobs/draft.js';
-export type { AddedJob } from '../services/jobs/added-job.js';
-export type { ChangeJobsOptions, CompleteJobOptions } from '../services/jobs/in-transaction.js';
-export type { Job, WorkerJob } from '../services/jobs/run.js';
-export type { Worker } from '../services/jobs/worker.js';
-export type { FailedJob, WorkerDurations, WorkerOptions, WorkerStatus } from '../services/jobs/worker-options.js';
-export type { TracedAdd, TracedAttempt } from '../services/jobs/traced.js';
-export type { QueueCounts } from '../services/jobs/problems.js';
-export type { JobError, JobInfo } from '../services/jobs/values.js';
-export type { ScheduleDefinition, ScheduleRules } from '../services/jobs/schedules/definition.js';
-export type { RunningSchedule, Schedule, ScheduleStatus } from '../services/jobs/schedules/in-queue.js';
-export { openSchedule } from '../services/jobs/schedules/in-store.js';
+export { Jobs } from '../services/jobs/jobs.ts';
+export type { LinkOptions } from '../services/engine-client/link.ts';
+export type { JobsOptions } from '../services/jobs/link.ts';
+export type { ListJobsOptions, Queue, SendOptions } from '../services/jobs/queue.ts';
+export type { QueueOptions, Retention } from '../services/jobs/rules.ts';
+export type { QueueHealth, WaitReason } from '../services/jobs/health.ts';
+export type { JobDraft, JobOptions, WithIsoTime } from '../services/jobs/draft.ts';
+export type { AddedJob } from '../services/jobs/added-job.ts';
+export type { ChangeJobsOptions, CompleteJobOptions } from '../services/jobs/in-transaction.ts';
+export type { Job, WorkerJob } from '../services/jobs/run.ts';
+export type { Worker } from '../services/jobs/worker.ts';
+export type { FailedJob, WorkerDurations, WorkerOptions, WorkerStatus } from '../services/jobs/worker-options.ts';
+export type { TracedAdd, TracedAttempt } from '../services/jobs/traced.ts';
+export type { QueueCounts } from '../services/jobs/problems.ts';
+export type { JobError, JobInfo } from '../services/jobs/values.ts';
+export type { ScheduleDefinition, ScheduleRules } from '../services/jobs/schedules/definition.ts';
+export type { RunningSchedule, Schedule, ScheduleStatus } from '../services/jobs/schedules/in-queue.ts';
+export { openSchedule } from '../services/jobs/schedules/in-store.ts';
 export type {
   RunningStoreSchedule,
   StoreSchedule,
   StoreScheduleOptions,
   StoreScheduleStatus,
-} from '../services/jobs/schedules/in-store.js';
-export type { SlotHandler, SlotRun, SlotRunOptions } from '../services/jobs/schedules/slot-runs.js';
-export type { ScheduleInfo } from '../services/jobs/schedules/record.js';
-export { FinalError, RetryLaterError } from '../base/waiting/retry-decision.js';
+} from '../services/jobs/schedules/in-store.ts';
+export type { SlotHandler, SlotRun, SlotRunOptions } from '../services/jobs/schedules/slot-runs.ts';
+export type { ScheduleInfo } from '../services/jobs/schedules/record.ts';
+export { FinalError, RetryLaterError } from '../base/waiting/retry-decision.ts';
 export type {
   CancelMode,
   ChildOutcome,
@@ -52,4 +52,4 @@ export type {
   StoredJob,
   StoredSchedule,
   UpsertedJob,
-} from '../services/jobs/engine.js';
+} from '../services/jobs/engine.ts';

@@ -4,12 +4,12 @@
  *
  * @module kubernetes
  */
-export { LeaseElection } from '../services/kubernetes/election.js';
-export type { LeaseHolder } from '../services/kubernetes/lease.js';
-export { LeaseMutex } from '../services/kubernetes/mutex.js';
-export type { LeaseOptions } from '../services/kubernetes/options.js';
-export type { KubernetesClient } from '../traffic/kubernetes/client.js';
-export { kubernetesEndpoints } from '../traffic/kubernetes/endpoints.js';
-export type { KubernetesEndpoints, KubernetesEndpointsOptions } from '../traffic/kubernetes/endpoints.js';
-export { KubernetesError } from '../traffic/kubernetes/errors.js';
-export { connectKubernetes, type KubernetesOptions } from '../traffic/kubernetes/node/connect.js';
+export { LeaseElection } from '../services/kubernetes/election.ts';
+export type { LeaseHolder } from '../services/kubernetes/lease.ts';
+export { LeaseMutex } from '../services/kubernetes/mutex.ts';
+export type { LeaseOptions } from '../services/kubernetes/options.ts';
+export type { KubernetesClient } from '../traffic/kubernetes/client.ts';
+export { kubernetesEndpoints } from '../traffic/kubernetes/endpoints.ts';
+export type { KubernetesEndpoints, KubernetesEndpointsOptions } from '../traffic/kubernetes/endpoints.ts';
+export { KubernetesError } from '../traffic/kubernetes/errors.ts';
+export { connectKubernetes, type KubernetesOptions } from '../traffic/kubernetes/node/connect.ts';

@@ -4,11 +4,11 @@
  *
  * @module merge
  */
-export { MergeState, type MergedData, type MergeShape, type MergeStateOptions } from '../replication/merge/state.js';
-export { counter, growingCounter, type MergedCounter } from '../replication/merge/types/counter.js';
-export { document, type MergedDocument, type MergeUpdates } from '../replication/merge/types/document.js';
-export { map, type MergedMap } from '../replication/merge/types/map.js';
-export { multiRegister, type MergedMultiRegister } from '../replication/merge/types/multi-register.js';
-export { register, type MergedRegister } from '../replication/merge/types/register.js';
-export { set, type MergedSet } from '../replication/merge/types/set.js';
-export type { MergeType } from '../replication/merge/types/type.js';
+export { MergeState, type MergedData, type MergeShape, type MergeStateOptions } from '../replication/merge/state.ts';
+export { counter, growingCounter, type MergedCounter } from '../replication/merge/types/counter.ts';
+export { document, type MergedDocument, type MergeUpdates } from '../replication/merge/types/document.ts';
+export { map, type MergedMap } from '../replication/merge/types/map.ts';
+export { multiRegister, type MergedMultiRegister } from '../replication/merge/types/multi-register.ts';
+export { register, type MergedRegister } from '../replication/merge/types/register.ts';
+export { set, type MergedSet } from '../replication/merge/types/set.ts';
+export type { MergeType } from '../replication/merge/types/type.ts';

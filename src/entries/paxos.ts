@@ -3,25 +3,25 @@
  *
  * @module paxos
  */
-export * from './paxos/core.js';
-export { NotLeaderError } from '../replication/log/log-errors.js';
-export { NotReadyError, type ReadyOptions } from '../replication/log/ready.js';
-export type { LogNode, ReplicatedLog } from '../replication/log/replicated-log.js';
-export type { AnyStateMachine, CommittedCommand, StateMachine } from '../replication/log/state-machine.js';
-export type { LastSnapshot, SnapshotFailure } from '../replication/log/snapshot-taking.js';
-export { multiPaxosCodec } from '../replication/paxos/multi-paxos/message-codec.js';
-export { MultiPaxosNode, type MultiPaxosNodeEvents } from '../replication/paxos/multi-paxos/node.js';
-export type { MultiPaxosNodeOptions } from '../replication/paxos/multi-paxos/node-options.js';
+export * from './paxos/core.ts';
+export { NotLeaderError } from '../replication/log/log-errors.ts';
+export { NotReadyError, type ReadyOptions } from '../replication/log/ready.ts';
+export type { LogNode, ReplicatedLog } from '../replication/log/replicated-log.ts';
+export type { AnyStateMachine, CommittedCommand, StateMachine } from '../replication/log/state-machine.ts';
+export type { LastSnapshot, SnapshotFailure } from '../replication/log/snapshot-taking.ts';
+export { multiPaxosCodec } from '../replication/paxos/multi-paxos/message-codec.ts';
+export { MultiPaxosNode, type MultiPaxosNodeEvents } from '../replication/paxos/multi-paxos/node.ts';
+export type { MultiPaxosNodeOptions } from '../replication/paxos/multi-paxos/node-options.ts';
 export type {
   MultiPaxosNodeStatus,
   MultiPaxosPeerStatus,
   MultiPaxosQueues,
-} from '../replication/paxos/multi-paxos/node-status.js';
-export { PaxosNode } from '../replication/paxos/single-decree/node.js';
-export type { PaxosNodeEvents, PaxosNodeOptions, PaxosNodeStatus } from '../replication/paxos/single-decree/node.js';
-export type { Once } from '../replication/paxos/register/commands.js';
-export { ChangeRejectedError } from '../replication/paxos/register/errors.js';
-export { RegisterNode } from '../replication/paxos/register/node.js';
+} from '../replication/paxos/multi-paxos/node-status.ts';
+export { PaxosNode } from '../replication/paxos/single-decree/node.ts';
+export type { PaxosNodeEvents, PaxosNodeOptions, PaxosNodeStatus } from '../replication/paxos/single-decree/node.ts';
+export type { Once } from '../replication/paxos/register/commands.ts';
+export { ChangeRejectedError } from '../replication/paxos/register/errors.ts';
+export { RegisterNode } from '../replication/paxos/register/node.ts';
 export type {
   ChangeArguments,
   ChangeOptions,
@@ -29,6 +29,6 @@ export type {
   RegisterNodeOptions,
   RegisterNodeStatus,
   RegisterValue,
-} from '../replication/paxos/register/node.js';
-export type { ChangeFunction, ChangeFunctions } from '../replication/paxos/register/options.js';
-export { isQuorateError, QuorateError } from '../base/core/errors.js';
+} from '../replication/paxos/register/node.ts';
+export type { ChangeFunction, ChangeFunctions } from '../replication/paxos/register/options.ts';
+export { isQuorateError, QuorateError } from '../base/core/errors.ts';

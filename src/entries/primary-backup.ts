@@ -5,15 +5,15 @@
  *
  * @module primary-backup
  */
-export type { Position } from '../replication/consensus/joining.js';
-export { configurationOf } from '../replication/consensus/leader-log/configuration.js';
-export type { Leadership } from '../replication/consensus/leader-log/node/leadership.js';
-export { replay, replaySnapshot } from '../replication/consensus/leader-log/state.js';
-export { NotLeaderError } from '../replication/log/log-errors.js';
-export { AsyncPrimaryBackupNode } from '../services/primary-backup/async-node.js';
-export type { AsyncPrimaryBackupEvents, AsyncPrimaryBackupNodeOptions } from '../services/primary-backup/async-node.js';
-export { create, PrimaryBackupMachine } from '../services/primary-backup/machine.js';
-export { parseMessage } from '../services/primary-backup/messages.js';
+export type { Position } from '../replication/consensus/joining.ts';
+export { configurationOf } from '../replication/consensus/leader-log/configuration.ts';
+export type { Leadership } from '../replication/consensus/leader-log/node/leadership.ts';
+export { replay, replaySnapshot } from '../replication/consensus/leader-log/state.ts';
+export { NotLeaderError } from '../replication/log/log-errors.ts';
+export { AsyncPrimaryBackupNode } from '../services/primary-backup/async-node.ts';
+export type { AsyncPrimaryBackupEvents, AsyncPrimaryBackupNodeOptions } from '../services/primary-backup/async-node.ts';
+export { create, PrimaryBackupMachine } from '../services/primary-backup/machine.ts';
+export { parseMessage } from '../services/primary-backup/messages.ts';
 export type {
   FailoverCommand,
   FailoverMessage,
@@ -23,14 +23,14 @@ export type {
   PrimaryBackupCommand,
   PrimaryBackupMessage,
   PrimaryBackupOutput,
-} from '../services/primary-backup/messages.js';
-export type { PrimaryBackupNodeOptions } from '../services/primary-backup/node-options.js';
-export type { SessionPositions } from '../services/primary-backup/node-positions.js';
-export { PrimaryBackupNode } from '../services/primary-backup/node.js';
-export type { PrimaryBackupEvents, PrimaryBackupStatus, PromoteOptions } from '../services/primary-backup/node.js';
-export type { PrimaryBackupOptions } from '../services/primary-backup/options.js';
-export type { EpochRecord } from '../services/primary-backup/record.js';
-export { initialState } from '../services/primary-backup/state.js';
+} from '../services/primary-backup/messages.ts';
+export type { PrimaryBackupNodeOptions } from '../services/primary-backup/node-options.ts';
+export type { SessionPositions } from '../services/primary-backup/node-positions.ts';
+export { PrimaryBackupNode } from '../services/primary-backup/node.ts';
+export type { PrimaryBackupEvents, PrimaryBackupStatus, PromoteOptions } from '../services/primary-backup/node.ts';
+export type { PrimaryBackupOptions } from '../services/primary-backup/options.ts';
+export type { EpochRecord } from '../services/primary-backup/record.ts';
+export { initialState } from '../services/primary-backup/state.ts';
 export type {
   Lag,
   Office,
@@ -38,4 +38,4 @@ export type {
   PrimaryBackupState,
   Promotion,
   StoreView,
-} from '../services/primary-backup/state.js';
+} from '../services/primary-backup/state.ts';

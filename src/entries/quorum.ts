@@ -4,11 +4,11 @@
  *
  * @module quorum
  */
-export { and, choose, dual, formatSystem, MAX_QUORUM_PARTS, or } from '../base/quorum/system.js';
-export type { Part, QuorumSystem } from '../base/quorum/system.js';
-export { reached } from '../base/quorum/reached.js';
-export { majority, majoritySize } from '../base/quorum/majority.js';
-export { dissemination, grid, hierarchical, joint, masking, tree, wall, weighted } from '../base/quorum/systems.js';
+export { and, choose, dual, formatSystem, MAX_QUORUM_PARTS, or } from '../base/quorum/system.ts';
+export type { Part, QuorumSystem } from '../base/quorum/system.ts';
+export { reached } from '../base/quorum/reached.ts';
+export { majority, majoritySize } from '../base/quorum/majority.ts';
+export { dissemination, grid, hierarchical, joint, masking, tree, wall, weighted } from '../base/quorum/systems.ts';
 export {
   fastPaxos,
   fastPaxosSizes,
@@ -16,11 +16,11 @@ export {
   readWrite,
   readWriteCounts,
   readWriteGrid,
-} from '../base/quorum/pairs.js';
-export type { FastPaxosSizes, FlexibleSystem, ReadWriteSystem } from '../base/quorum/pairs.js';
-export { disjointQuorums, DisjointQuorumsError, requireIntersection } from '../base/quorum/intersection.js';
-export { committedIndex, isQuorum, tally, type VoteResult } from '../base/quorum/decide.js';
-export { gather, QuorumNotReachedError } from '../base/quorum/gather.js';
+} from '../base/quorum/pairs.ts';
+export type { FastPaxosSizes, FlexibleSystem, ReadWriteSystem } from '../base/quorum/pairs.ts';
+export { disjointQuorums, DisjointQuorumsError, requireIntersection } from '../base/quorum/intersection.ts';
+export { committedIndex, isQuorum, tally, type VoteResult } from '../base/quorum/decide.ts';
+export { gather, QuorumNotReachedError } from '../base/quorum/gather.ts';
 export type {
   Gathered,
   GatherOptions,
@@ -28,8 +28,8 @@ export type {
   QuorumOptions,
   QuorumRequestOptions,
   WithAsyncAccepts,
-} from '../base/quorum/gather.js';
-export { readRepair, type ReadRepaired, type ReadRepairOptions } from '../base/quorum/read-repair.js';
-export { sloppyQuorum, type Held, type SloppyQuorumOptions } from '../base/quorum/sloppy.js';
-export { Hints, type Hint, type HintsOptions, type HintsStatus } from '../base/quorum/hints.js';
-export { OverloadedError } from '../base/core/errors.js';
+} from '../base/quorum/gather.ts';
+export { readRepair, type ReadRepaired, type ReadRepairOptions } from '../base/quorum/read-repair.ts';
+export { sloppyQuorum, type Held, type SloppyQuorumOptions } from '../base/quorum/sloppy.ts';
+export { Hints, type Hint, type HintsOptions, type HintsStatus } from '../base/quorum/hints.ts';
+export { OverloadedError } from '../base/core/errors.ts';

@@ -4,6 +4,6 @@
  *
  * @module replicas
  */
-export type { ReadRouteOptions, ReplicaRouterOptions, RouteOptions } from '../services/replicas/options.js';
-export { openReplicaRouter, type ReplicaRouter } from '../services/replicas/router.js';
-export type { ReplicaRouterStatus, RoutedServerStatus } from '../services/replicas/status.js';
+export type { ReadRouteOptions, ReplicaRouterOptions, RouteOptions } from '../services/replicas/options.ts';
+export { openReplicaRouter, type ReplicaRouter } from '../services/replicas/router.ts';
+export type { ReplicaRouterStatus, RoutedServerStatus } from '../services/replicas/status.ts';

@@ -4,15 +4,15 @@
  *
  * @module rpc
  */
-export { NoNodeError } from '../traffic/balancer/balancer.js';
-export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../base/core/errors.js';
-export { DURATIONS_MS } from '../base/core/durations.js';
-export { RequestError } from '../io/requests/request.js';
-export type { AnyBalancer } from '../traffic/rpc/attempts.js';
-export type { ArrivedCall, CallContext, ServedStreams } from '../traffic/rpc/call-context.js';
-export { rpcClient, type RpcClient, type RpcClientOptions, type RpcClientStatus } from '../traffic/rpc/client.js';
-export { jsonCodec, type CallCodec, type MethodCodecs } from '../traffic/rpc/codecs.js';
-export { defineService, method, type } from '../traffic/rpc/contract.js';
+export { NoNodeError } from '../traffic/balancer/balancer.ts';
+export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../base/core/errors.ts';
+export { DURATIONS_MS } from '../base/core/durations.ts';
+export { RequestError } from '../io/requests/request.ts';
+export type { AnyBalancer } from '../traffic/rpc/attempts.ts';
+export type { ArrivedCall, CallContext, ServedStreams } from '../traffic/rpc/call-context.ts';
+export { rpcClient, type RpcClient, type RpcClientOptions, type RpcClientStatus } from '../traffic/rpc/client.ts';
+export { jsonCodec, type CallCodec, type MethodCodecs } from '../traffic/rpc/codecs.ts';
+export { defineService, method, type } from '../traffic/rpc/contract.ts';
 export type {
   AnySchema,
   CheckedInputOf,
@@ -25,31 +25,31 @@ export type {
   ServiceDefinition,
   ServiceOptions,
   StreamKind,
-} from '../traffic/rpc/contract.js';
-export { implement } from '../traffic/rpc/routes.js';
-export type { Handlers, Implementation, MethodHandler, StreamHandler } from '../traffic/rpc/routes.js';
-export { answerMetadata, sendHeaders, setCookie } from '../traffic/rpc/answer-metadata.js';
-export type { AnswerMetadata, Metadata } from '../traffic/rpc/metadata.js';
-export type { Call, CommonMiddleware, Handler, Middleware } from '../traffic/rpc/middleware.js';
-export { authentication, type Authentication } from '../traffic/rpc/middleware/authentication.js';
-export { idempotencyKeys, type IdempotencyKeysOptions } from '../traffic/rpc/middleware/idempotency.js';
-export type { IdempotencyStore } from '../traffic/rpc/middleware/stored-keys.js';
-export { limited, type LimitedOptions } from '../traffic/rpc/middleware/limited.js';
-export { logging, type CallRecord, type LoggingOptions } from '../traffic/rpc/middleware/logging.js';
-export { callMetrics, type CallMetrics, type MethodMetrics } from '../traffic/rpc/middleware/metrics.js';
-export { tracing, type Span, type TracingOptions } from '../traffic/rpc/middleware/tracing.js';
-export type { TraceContext } from '../traffic/rpc/trace-context.js';
-export type { CallOptions, OutgoingCall, Within } from '../traffic/rpc/outgoing-call.js';
-export { protobufCodec, type ProtobufOptions, type ProtobufRoot } from '../traffic/rpc/protobuf/codec.js';
-export { protobufService, type ProtobufServiceOptions } from '../traffic/rpc/protobuf/service.js';
-export { rpcServer } from '../traffic/rpc/server.js';
+} from '../traffic/rpc/contract.ts';
+export { implement } from '../traffic/rpc/routes.ts';
+export type { Handlers, Implementation, MethodHandler, StreamHandler } from '../traffic/rpc/routes.ts';
+export { answerMetadata, sendHeaders, setCookie } from '../traffic/rpc/answer-metadata.ts';
+export type { AnswerMetadata, Metadata } from '../traffic/rpc/metadata.ts';
+export type { Call, CommonMiddleware, Handler, Middleware } from '../traffic/rpc/middleware.ts';
+export { authentication, type Authentication } from '../traffic/rpc/middleware/authentication.ts';
+export { idempotencyKeys, type IdempotencyKeysOptions } from '../traffic/rpc/middleware/idempotency.ts';
+export type { IdempotencyStore } from '../traffic/rpc/middleware/stored-keys.ts';
+export { limited, type LimitedOptions } from '../traffic/rpc/middleware/limited.ts';
+export { logging, type CallRecord, type LoggingOptions } from '../traffic/rpc/middleware/logging.ts';
+export { callMetrics, type CallMetrics, type MethodMetrics } from '../traffic/rpc/middleware/metrics.ts';
+export { tracing, type Span, type TracingOptions } from '../traffic/rpc/middleware/tracing.ts';
+export type { TraceContext } from '../traffic/rpc/trace-context.ts';
+export type { CallOptions, OutgoingCall, Within } from '../traffic/rpc/outgoing-call.ts';
+export { protobufCodec, type ProtobufOptions, type ProtobufRoot } from '../traffic/rpc/protobuf/codec.ts';
+export { protobufService, type ProtobufServiceOptions } from '../traffic/rpc/protobuf/service.ts';
+export { rpcServer } from '../traffic/rpc/server.ts';
 export type {
   CloseOptions,
   ListenOptions,
   RpcServer,
   RpcServerOptions,
   RpcServerStatus,
-} from '../traffic/rpc/server.js';
-export type { RpcServers } from '../traffic/rpc/servers.js';
-export type { StatusDetail } from '../traffic/rpc/status.js';
-export type { ServiceClient, StreamCall } from '../traffic/rpc/service-client.js';
+} from '../traffic/rpc/server.ts';
+export type { RpcServers } from '../traffic/rpc/servers.ts';
+export type { StatusDetail } from '../traffic/rpc/status.ts';
+export type { ServiceClient, StreamCall } from '../traffic/rpc/service-client.ts';

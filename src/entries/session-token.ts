@@ -4,8 +4,8 @@
  *
  * @module session-token
  */
-export { positionsOf, ReplicaBehindError, SessionReplica } from '../replication/session-token/replica.js';
-export type { AppliedLogMember, SessionAnswer, SessionReplicaOptions } from '../replication/session-token/replica.js';
+export { positionsOf, ReplicaBehindError, SessionReplica } from '../replication/session-token/replica.ts';
+export type { AppliedLogMember, SessionAnswer, SessionReplicaOptions } from '../replication/session-token/replica.ts';
 export {
   comparePositions,
   formatToken,
@@ -13,5 +13,5 @@ export {
   parseToken,
   Session,
   splitToken,
-} from '../replication/session-token/token.js';
-export type { Position, SessionToken } from '../replication/session-token/token.js';
+} from '../replication/session-token/token.ts';
+export type { Position, SessionToken } from '../replication/session-token/token.ts';

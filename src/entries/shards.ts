@@ -4,9 +4,9 @@
  *
  * @module shards
  */
-export { shardClient, type KeyedClient, type ShardClient, type ShardClientOptions } from '../services/shards/client.js';
-export type { OwnedShard } from '../services/shards/ownership.js';
-export type { ShardMember } from '../services/shards/layout.js';
-export { implementSharded, type KeyedCall, type KeyedHandlers } from '../services/shards/service.js';
-export { openShards } from '../services/shards/shards.js';
-export type { OwnerOptions, ShardOwner, Shards, ShardsOptions, ShardsStatus } from '../services/shards/shards.js';
+export { shardClient, type KeyedClient, type ShardClient, type ShardClientOptions } from '../services/shards/client.ts';
+export type { OwnedShard } from '../services/shards/ownership.ts';
+export type { ShardMember } from '../services/shards/layout.ts';
+export { implementSharded, type KeyedCall, type KeyedHandlers } from '../services/shards/service.ts';
+export { openShards } from '../services/shards/shards.ts';
+export type { OwnerOptions, ShardOwner, Shards, ShardsOptions, ShardsStatus } from '../services/shards/shards.ts';

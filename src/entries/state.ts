@@ -4,24 +4,24 @@
  *
  * @module state
  */
-export type { CallResult, Refusal } from '../replication/state/call-result.js';
-export type { CallSettings, TracedCall } from '../replication/state/caller.js';
-export { openClient, type ClientOptions, type ClientSettings, type StateClient } from '../replication/state/client.js';
-export type { CollectionKind } from '../replication/state/collections/collection.js';
-export { counter, type CounterReader, type ReplicatedCounter } from '../replication/state/collections/counter.js';
-export type { Expiry } from '../replication/state/collections/expiry.js';
-export { expiresAt, map, type MapReader, type ReplicatedMap } from '../replication/state/collections/map.js';
-export { orderedMap, type OrderedMap, type OrderedMapReader } from '../replication/state/collections/ordered-map.js';
-export { queue, type QueueReader, type ReplicatedQueue } from '../replication/state/collections/queue.js';
-export type { KeyPrefix, Range, StateKey } from '../replication/state/collections/keys.js';
+export type { CallResult, Refusal } from '../replication/state/call-result.ts';
+export type { CallSettings, TracedCall } from '../replication/state/caller.ts';
+export { openClient, type ClientOptions, type ClientSettings, type StateClient } from '../replication/state/client.ts';
+export type { CollectionKind } from '../replication/state/collections/collection.ts';
+export { counter, type CounterReader, type ReplicatedCounter } from '../replication/state/collections/counter.ts';
+export type { Expiry } from '../replication/state/collections/expiry.ts';
+export { expiresAt, map, type MapReader, type ReplicatedMap } from '../replication/state/collections/map.ts';
+export { orderedMap, type OrderedMap, type OrderedMapReader } from '../replication/state/collections/ordered-map.ts';
+export { queue, type QueueReader, type ReplicatedQueue } from '../replication/state/collections/queue.ts';
+export type { KeyPrefix, Range, StateKey } from '../replication/state/collections/keys.ts';
 export {
   schedule,
   type ReplicatedSchedule,
   type ScheduleOptions,
   type ScheduleReader,
-} from '../replication/state/collections/schedule.js';
-export type { CommandContext, QueryContext } from '../replication/state/context.js';
-export { defineState } from '../replication/state/define.js';
+} from '../replication/state/collections/schedule.ts';
+export type { CommandContext, QueryContext } from '../replication/state/context.ts';
+export { defineState } from '../replication/state/define.ts';
 export type {
   AnyState,
   Calls,
@@ -35,10 +35,10 @@ export type {
   QueryState,
   StateDefinition,
   VersionOptions,
-} from '../replication/state/define.js';
-export type { Key } from '../base/core/key.js';
-export type { Plain, PlainResults } from '../replication/state/plain.js';
-export { openReplica, openReplicaOn } from '../replication/state/replica.js';
+} from '../replication/state/define.ts';
+export type { Key } from '../base/core/key.ts';
+export type { Plain, PlainResults } from '../replication/state/plain.ts';
+export { openReplica, openReplicaOn } from '../replication/state/replica.ts';
 export type {
   LogReplicaOptions,
   NodeParts,
@@ -46,9 +46,9 @@ export type {
   ReplicaNode,
   ReplicaOptions,
   StateStatus,
-} from '../replication/state/replica.js';
-export type { OnRequest } from '../replication/state/service.js';
-export type { ArgumentsOf, QueryWatch, WatchOptions, WatchQuery } from '../replication/state/watches/watches.js';
-export type { ClusterCalls } from '../replication/state/cluster/calls.js';
-export type { Capacity } from '../replication/state/capacity.js';
-export type { ClusterStatus } from '../replication/state/cluster/status.js';
+} from '../replication/state/replica.ts';
+export type { OnRequest } from '../replication/state/service.ts';
+export type { ArgumentsOf, QueryWatch, WatchOptions, WatchQuery } from '../replication/state/watches/watches.ts';
+export type { ClusterCalls } from '../replication/state/cluster/calls.ts';
+export type { Capacity } from '../replication/state/capacity.ts';
+export type { ClusterStatus } from '../replication/state/cluster/status.ts';

@@ -4,27 +4,27 @@
  *
  * @module stream
  */
-export { Streams, type StreamOptions, type StreamsOptions } from '../services/stream/streams.js';
-export type { LinkOptions } from '../services/engine-client/link.js';
-export { memoryStreams } from '../services/stream/memory.js';
-export { toStream } from '../services/stream/outbox.js';
-export type { AppendOptions, ReadKeyOptions, Stream, StreamStatus } from '../services/stream/stream.js';
-export type { AppendResult } from '../services/stream/appender.js';
-export type { From } from '../services/stream/log.js';
-export type { StreamCounts } from '../services/stream/operate.js';
-export type { Position } from '../services/stream/position.js';
-export type { ReadOptions } from '../services/stream/read.js';
-export type { RecordDraft, StreamRecord } from '../services/stream/record.js';
-export type { TracedAppend, TracedHandling } from '../services/stream/traced.js';
-export type { Consumer, ConsumerStatus } from '../services/stream/groups/consumer.js';
-export type { DeadLetter } from '../services/stream/groups/dead-letters.js';
+export { Streams, type StreamOptions, type StreamsOptions } from '../services/stream/streams.ts';
+export type { LinkOptions } from '../services/engine-client/link.ts';
+export { memoryStreams } from '../services/stream/memory.ts';
+export { toStream } from '../services/stream/outbox.ts';
+export type { AppendOptions, ReadKeyOptions, Stream, StreamStatus } from '../services/stream/stream.ts';
+export type { AppendResult } from '../services/stream/appender.ts';
+export type { From } from '../services/stream/log.ts';
+export type { StreamCounts } from '../services/stream/operate.ts';
+export type { Position } from '../services/stream/position.ts';
+export type { ReadOptions } from '../services/stream/read.ts';
+export type { RecordDraft, StreamRecord } from '../services/stream/record.ts';
+export type { TracedAppend, TracedHandling } from '../services/stream/traced.ts';
+export type { Consumer, ConsumerStatus } from '../services/stream/groups/consumer.ts';
+export type { DeadLetter } from '../services/stream/groups/dead-letters.ts';
 export type {
   DeadLettersOptions,
   Group,
   GroupStatus,
   StuckRecord,
   GroupWaitOptions,
-} from '../services/stream/groups/group.js';
+} from '../services/stream/groups/group.ts';
 export type {
   ConsumeInOptions,
   ConsumeOptions,
@@ -32,22 +32,22 @@ export type {
   DeliveryIn,
   FailedRecord,
   GroupOptions,
-} from '../services/stream/groups/rules.js';
-export { FinalError } from '../base/waiting/retry-decision.js';
+} from '../services/stream/groups/rules.ts';
+export { FinalError } from '../base/waiting/retry-decision.ts';
 
 // Event sourcing.
-export { Aggregate } from '../services/stream/events/aggregate.js';
+export { Aggregate } from '../services/stream/events/aggregate.ts';
 export type {
   AggregateOptions,
   AggregateState,
   CommandResult,
   ExecuteOptions,
-} from '../services/stream/events/aggregate.js';
-export { storeSnapshots, type SnapshotOptions, type SnapshotStore } from '../services/stream/events/snapshots.js';
-export { upcasting, type Upcasters, type VersionedEvent } from '../services/stream/events/upcasting.js';
-export { openMemoryProjection } from '../services/stream/events/memory-projection.js';
-export type { MemoryProjection, MemoryProjectionOptions } from '../services/stream/events/memory-projection.js';
-export { Projection } from '../services/stream/events/projection.js';
+} from '../services/stream/events/aggregate.ts';
+export { storeSnapshots, type SnapshotOptions, type SnapshotStore } from '../services/stream/events/snapshots.ts';
+export { upcasting, type Upcasters, type VersionedEvent } from '../services/stream/events/upcasting.ts';
+export { openMemoryProjection } from '../services/stream/events/memory-projection.ts';
+export type { MemoryProjection, MemoryProjectionOptions } from '../services/stream/events/memory-projection.ts';
+export { Projection } from '../services/stream/events/projection.ts';
 export type {
   ProjectInOptions,
   ProjectionStatus,
@@ -55,11 +55,11 @@ export type {
   Projector,
   ProjectorStatus,
   RunningProjector,
-} from '../services/stream/events/projection.js';
+} from '../services/stream/events/projection.ts';
 
 // For engines of your own.
-export { storeGroups } from '../services/stream/groups/store-groups.js';
-export { recordBytes } from '../services/stream/engine.js';
+export { storeGroups } from '../services/stream/groups/store-groups.ts';
+export { recordBytes } from '../services/stream/engine.ts';
 export {
   groupInUse,
   keyErased,
@@ -67,7 +67,7 @@ export {
   streamFull,
   trimmed,
   versionConflict,
-} from '../services/stream/errors.js';
+} from '../services/stream/errors.ts';
 export type {
   Append,
   Appended,
@@ -87,4 +87,4 @@ export type {
   StreamInfo,
   StreamLayout,
   StreamRetention,
-} from '../services/stream/engine.js';
+} from '../services/stream/engine.ts';

@@ -4,42 +4,42 @@
  *
  * @module testing
  */
-export { ConformanceError, type ConformanceCase } from '../tools/testing/conformance/case.js';
+export { ConformanceError, type ConformanceCase } from '../tools/testing/conformance/case.ts';
 export type {
   TransportNetwork,
   TransportSetup,
   TransportSupports,
-} from '../tools/testing/conformance/transport-fixture.js';
-export { transportCases } from '../tools/testing/conformance/transport.js';
-export type { JournalPlace, JournalSetup, JournalSupports } from '../tools/testing/conformance/journal-fixture.js';
-export { journalCases } from '../tools/testing/conformance/journal.js';
-export type { StorePlace, StoreSetup } from '../tools/testing/conformance/store-fixture.js';
-export { productionCases, type ProductionSetup } from '../tools/testing/conformance/production.js';
-export type { DisruptedPlace } from '../tools/testing/conformance/production-disruptions.js';
-export type { CountedPlace } from '../tools/testing/conformance/production-load.js';
-export { storeCases } from '../tools/testing/conformance/store.js';
-export type { JobEnginePlace } from '../tools/testing/conformance/job-fixture.js';
-export { jobEngineCases, type JobEngineSetup } from '../tools/testing/conformance/job-engine.js';
-export { streamEngineCases } from '../tools/testing/conformance/stream/engine.js';
-export type { StreamEnginePlace, StreamEngineSetup } from '../tools/testing/conformance/stream/engine.js';
-export { clockCases, type ClockSetup, type ClockSupports } from '../tools/testing/conformance/clock.js';
-export type { MachineInputs, MachineSetup } from '../tools/testing/conformance/machine-run.js';
-export { machineCases, type MachineSupports } from '../tools/testing/conformance/machine.js';
-export { exponentialTrace, type ExponentialTraceOptions } from '../tools/testing/detector/exponential-trace.js';
-export { measureDetector } from '../tools/testing/detector/measure.js';
-export type { Estimate, MeasureDetectorOptions, MeasuredDetector } from '../tools/testing/detector/measure.js';
-export type { HeartbeatTrace } from '../tools/testing/detector/trace.js';
-export { wideAreaTrace, type WideAreaTraceOptions } from '../tools/testing/detector/wide-area-trace.js';
-export { RecordingTransport, type RecordingOptions } from '../tools/testing/recorder/record.js';
-export { formatRecording, parseRecording } from '../tools/testing/recorder/recording.js';
-export type { RecordedEvent, Recording } from '../tools/testing/recorder/recording.js';
-export { replayRecording } from '../tools/testing/recorder/replay.js';
-export type { ReplayOptions, ReplayPace, ReplayResult } from '../tools/testing/recorder/replay.js';
-export { raftReplayRules, zabReplayRules } from '../tools/testing/recorder/raft-rules.js';
-export type { Normalise, ReplayRules } from '../tools/testing/recorder/rules.js';
-export { SimulatedDisk, type SimulatedCheckpoint } from '../tools/testing/simulation/disk.js';
-export { EventQueue } from '../base/collections/event-queue.js';
-export { defaultWeights, nemesis } from '../tools/testing/simulation/faults.js';
+} from '../tools/testing/conformance/transport-fixture.ts';
+export { transportCases } from '../tools/testing/conformance/transport.ts';
+export type { JournalPlace, JournalSetup, JournalSupports } from '../tools/testing/conformance/journal-fixture.ts';
+export { journalCases } from '../tools/testing/conformance/journal.ts';
+export type { StorePlace, StoreSetup } from '../tools/testing/conformance/store-fixture.ts';
+export { productionCases, type ProductionSetup } from '../tools/testing/conformance/production.ts';
+export type { DisruptedPlace } from '../tools/testing/conformance/production-disruptions.ts';
+export type { CountedPlace } from '../tools/testing/conformance/production-load.ts';
+export { storeCases } from '../tools/testing/conformance/store.ts';
+export type { JobEnginePlace } from '../tools/testing/conformance/job-fixture.ts';
+export { jobEngineCases, type JobEngineSetup } from '../tools/testing/conformance/job-engine.ts';
+export { streamEngineCases } from '../tools/testing/conformance/stream/engine.ts';
+export type { StreamEnginePlace, StreamEngineSetup } from '../tools/testing/conformance/stream/engine.ts';
+export { clockCases, type ClockSetup, type ClockSupports } from '../tools/testing/conformance/clock.ts';
+export type { MachineInputs, MachineSetup } from '../tools/testing/conformance/machine-run.ts';
+export { machineCases, type MachineSupports } from '../tools/testing/conformance/machine.ts';
+export { exponentialTrace, type ExponentialTraceOptions } from '../tools/testing/detector/exponential-trace.ts';
+export { measureDetector } from '../tools/testing/detector/measure.ts';
+export type { Estimate, MeasureDetectorOptions, MeasuredDetector } from '../tools/testing/detector/measure.ts';
+export type { HeartbeatTrace } from '../tools/testing/detector/trace.ts';
+export { wideAreaTrace, type WideAreaTraceOptions } from '../tools/testing/detector/wide-area-trace.ts';
+export { RecordingTransport, type RecordingOptions } from '../tools/testing/recorder/record.ts';
+export { formatRecording, parseRecording } from '../tools/testing/recorder/recording.ts';
+export type { RecordedEvent, Recording } from '../tools/testing/recorder/recording.ts';
+export { replayRecording } from '../tools/testing/recorder/replay.ts';
+export type { ReplayOptions, ReplayPace, ReplayResult } from '../tools/testing/recorder/replay.ts';
+export { raftReplayRules, zabReplayRules } from '../tools/testing/recorder/raft-rules.ts';
+export type { Normalise, ReplayRules } from '../tools/testing/recorder/rules.ts';
+export { SimulatedDisk, type SimulatedCheckpoint } from '../tools/testing/simulation/disk.ts';
+export { EventQueue } from '../base/collections/event-queue.ts';
+export { defaultWeights, nemesis } from '../tools/testing/simulation/faults.ts';
 export type {
   Fault,
   Link,
@@ -47,10 +47,10 @@ export type {
   NemesisWeights,
   Range,
   TimedFault,
-} from '../tools/testing/simulation/faults.js';
-export { calmConditions, defaultConditions, type Conditions } from '../tools/testing/simulation/network.js';
-export { explore } from '../tools/testing/explorer/explore.js';
-export { exploreMachines } from '../tools/testing/explorer/explore-machines.js';
+} from '../tools/testing/simulation/faults.ts';
+export { calmConditions, defaultConditions, type Conditions } from '../tools/testing/simulation/network.ts';
+export { explore } from '../tools/testing/explorer/explore.ts';
+export { exploreMachines } from '../tools/testing/explorer/explore-machines.ts';
 export type {
   Envelope,
   ExploredNode,
@@ -58,39 +58,39 @@ export type {
   MachineModel,
   MachinesState,
   NetworkModel,
-} from '../tools/testing/explorer/machine-model.js';
-export type { MachineSymmetry, Rename } from '../tools/testing/explorer/machine-symmetry.js';
-export { always, eventually, sometimes } from '../tools/testing/explorer/model.js';
-export type { Model, Properties, Property, PropertyKind } from '../tools/testing/explorer/model.js';
-export { formatPath } from '../tools/testing/explorer/format-path.js';
+} from '../tools/testing/explorer/machine-model.ts';
+export type { MachineSymmetry, Rename } from '../tools/testing/explorer/machine-symmetry.ts';
+export { always, eventually, sometimes } from '../tools/testing/explorer/model.ts';
+export type { Model, Properties, Property, PropertyKind } from '../tools/testing/explorer/model.ts';
+export { formatPath } from '../tools/testing/explorer/format-path.ts';
 export type {
   ExploreOptions,
   ExploreProgress,
   ExploreResult,
   PropertyResult,
   StopReason,
-} from '../tools/testing/explorer/result.js';
-export type { Step } from '../tools/testing/explorer/space.js';
-export type { Symmetry } from '../tools/testing/explorer/symmetry.js';
-export { InvariantViolation } from '../tools/testing/simulation/protocol.js';
-export type { SimulatedHost, SimulatedProtocol } from '../tools/testing/simulation/protocol.js';
-export type { InferredScenario, Scenario, ScenarioChecks } from '../tools/testing/simulation/scenario.js';
-export { defineModel } from '../tools/testing/cluster-model.js';
-export type { ClusterModel, ClusterState, Predicates, Protocol } from '../tools/testing/cluster-model.js';
-export { shrink } from '../tools/testing/simulation/shrink.js';
-export { simulate, SimulationError } from '../tools/testing/simulation/simulate.js';
-export type { SimulateOptions, SimulateResult } from '../tools/testing/simulation/simulate.js';
-export { Simulation, type SentMessage, type SimulationOptions } from '../tools/testing/simulation/simulation.js';
-export { formatEvent, type TraceEvent } from '../tools/testing/simulation/trace.js';
-export { VirtualClock } from '../tools/testing/virtual-clock.js';
-export { canonicalText } from '../tools/testing/linearizability/canonical.js';
-export { checkLinearizability } from '../tools/testing/linearizability/check.js';
-export type { LinearizabilityOptions, LinearizabilityResult } from '../tools/testing/linearizability/check.js';
-export type { History, HistoryOperation, OperationBase } from '../tools/testing/linearizability/history.js';
-export { parseKeyValueHistory, type KeyValueOperation } from '../tools/testing/linearizability/json-lines.js';
-export type { Mistake } from '../tools/testing/linearizability/validation.js';
-export type { Hindsight, HindsightOperation, SequentialModel } from '../tools/testing/linearizability/model.js';
-export { casRegisterModel, keyValueModel, lockModel, registerModel } from '../tools/testing/linearizability/models.js';
+} from '../tools/testing/explorer/result.ts';
+export type { Step } from '../tools/testing/explorer/space.ts';
+export type { Symmetry } from '../tools/testing/explorer/symmetry.ts';
+export { InvariantViolation } from '../tools/testing/simulation/protocol.ts';
+export type { SimulatedHost, SimulatedProtocol } from '../tools/testing/simulation/protocol.ts';
+export type { InferredScenario, Scenario, ScenarioChecks } from '../tools/testing/simulation/scenario.ts';
+export { defineModel } from '../tools/testing/cluster-model.ts';
+export type { ClusterModel, ClusterState, Predicates, Protocol } from '../tools/testing/cluster-model.ts';
+export { shrink } from '../tools/testing/simulation/shrink.ts';
+export { simulate, SimulationError } from '../tools/testing/simulation/simulate.ts';
+export type { SimulateOptions, SimulateResult } from '../tools/testing/simulation/simulate.ts';
+export { Simulation, type SentMessage, type SimulationOptions } from '../tools/testing/simulation/simulation.ts';
+export { formatEvent, type TraceEvent } from '../tools/testing/simulation/trace.ts';
+export { VirtualClock } from '../tools/testing/virtual-clock.ts';
+export { canonicalText } from '../tools/testing/linearizability/canonical.ts';
+export { checkLinearizability } from '../tools/testing/linearizability/check.ts';
+export type { LinearizabilityOptions, LinearizabilityResult } from '../tools/testing/linearizability/check.ts';
+export type { History, HistoryOperation, OperationBase } from '../tools/testing/linearizability/history.ts';
+export { parseKeyValueHistory, type KeyValueOperation } from '../tools/testing/linearizability/json-lines.ts';
+export type { Mistake } from '../tools/testing/linearizability/validation.ts';
+export type { Hindsight, HindsightOperation, SequentialModel } from '../tools/testing/linearizability/model.ts';
+export { casRegisterModel, keyValueModel, lockModel, registerModel } from '../tools/testing/linearizability/models.ts';
 export type {
   CasRegisterInput,
   Held,
@@ -101,9 +101,9 @@ export type {
   LockOutput,
   LockState,
   RegisterInput,
-} from '../tools/testing/linearizability/models.js';
-export { HistoryRecorder, type HistoryRecorderOptions } from '../tools/testing/linearizability/recorder.js';
-export type { Describe } from '../tools/testing/linearizability/labels.js';
-export { renderTimeline, type TimelineOptions } from '../tools/testing/linearizability/timeline.js';
-export { queueModel, type QueueState } from '../tools/testing/linearizability/queue.js';
-export type { QueueInput, QueueOutput } from '../tools/testing/linearizability/queue-lifetimes.js';
+} from '../tools/testing/linearizability/models.ts';
+export { HistoryRecorder, type HistoryRecorderOptions } from '../tools/testing/linearizability/recorder.ts';
+export type { Describe } from '../tools/testing/linearizability/labels.ts';
+export { renderTimeline, type TimelineOptions } from '../tools/testing/linearizability/timeline.ts';
+export { queueModel, type QueueState } from '../tools/testing/linearizability/queue.ts';
+export type { QueueInput, QueueOutput } from '../tools/testing/linearizability/queue-lifetimes.ts';

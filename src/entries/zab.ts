@@ -5,12 +5,12 @@
  *
  * @module zab
  */
-export { configurationOf } from '../replication/consensus/leader-log/configuration.js';
-export type { Leadership } from '../replication/consensus/leader-log/node/leadership.js';
-export { replay, replaySnapshot } from '../replication/consensus/leader-log/state.js';
-export { NotLeaderError } from '../replication/log/log-errors.js';
-export { create, ZabMachine, type ZabOutput } from '../replication/zab/machine.js';
-export { parseMessage } from '../replication/zab/messages.js';
+export { configurationOf } from '../replication/consensus/leader-log/configuration.ts';
+export type { Leadership } from '../replication/consensus/leader-log/node/leadership.ts';
+export { replay, replaySnapshot } from '../replication/consensus/leader-log/state.ts';
+export { NotLeaderError } from '../replication/log/log-errors.ts';
+export { create, ZabMachine, type ZabOutput } from '../replication/zab/machine.ts';
+export { parseMessage } from '../replication/zab/messages.ts';
 export type {
   AckEpoch,
   ElectionMessage,
@@ -21,7 +21,7 @@ export type {
   Vote,
   ZabMessage,
   Zxid,
-} from '../replication/zab/messages.js';
-export { ZabNode, type ZabNodeEvents, type ZabNodeOptions, type ZabNodeStatus } from '../replication/zab/node.js';
-export type { ZabOptions } from '../replication/zab/options.js';
-export { initialState, type Election, type ZabRole, type ZabState } from '../replication/zab/state.js';
+} from '../replication/zab/messages.ts';
+export { ZabNode, type ZabNodeEvents, type ZabNodeOptions, type ZabNodeStatus } from '../replication/zab/node.ts';
+export type { ZabOptions } from '../replication/zab/options.ts';
+export { initialState, type Election, type ZabRole, type ZabState } from '../replication/zab/state.ts';

@@ -1,15 +1,15 @@
 import { describe, expect, it, vi } from 'vitest';
-import { processHolds } from '../../src/base/waiting/process-hold.js';
-import { openApp } from '../../src/entries/app.js';
-import { openAgent } from '../../src/entries/supervisor.js';
-import { freePorts } from '../e2e/process/free-ports.js';
-import { onEachServer } from '../services/transaction/databases.js';
-import { nextTurn } from '../support/next-turn.js';
-import { resourceRows } from './closing/resources.js';
-import { rows } from './closing/rows.js';
-import { LOADS, ORDERS, violationsOf, type Order } from './closing/run.js';
-import type { Closable } from './closing/scene.js';
-import { createFixture } from './rules-setup.js';
+import { processHolds } from '../../src/base/waiting/process-hold.ts';
+import { openApp } from '../../src/entries/app.ts';
+import { openAgent } from '../../src/entries/supervisor.ts';
+import { freePorts } from '../e2e/process/free-ports.ts';
+import { onEachServer } from '../services/transaction/databases.ts';
+import { nextTurn } from '../support/next-turn.ts';
+import { resourceRows } from './closing/resources.ts';
+import { rows } from './closing/rows.ts';
+import { LOADS, ORDERS, violationsOf, type Order } from './closing/run.ts';
+import type { Closable } from './closing/scene.ts';
+import { createFixture } from './rules-setup.ts';
 
 it.each(Object.keys(rows))('%s closes cleanly in every order and under every load', async (name) => {
   expect(await violationsOf(rows[name]!, Object.keys(ORDERS) as Order[], LOADS)).toEqual([]);

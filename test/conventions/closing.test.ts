@@ -7,17 +7,17 @@ import {
   Tasks,
   type CoordinationStore,
   type Grant,
-} from '../../src/entries/coordination.js';
-import { pause } from '../../src/entries/core.js';
-import { FleetCache } from '../../src/entries/cache/fleet.js';
-import { Jobs } from '../../src/entries/jobs.js';
-import { MemoryTransactionStore, openCoordinator, saga } from '../../src/entries/transaction.js';
-import { createApp } from '../../src/services/app/create-app.js';
-import { memoryEngine } from '../../src/services/app/memory.js';
-import { ModelEngine, overlay } from '../services/jobs/model-engine.js';
-import { rows } from './closing/rows.js';
-import { violationsOf, type Order } from './closing/run.js';
-import { Scene } from './closing/scene.js';
+} from '../../src/entries/coordination.ts';
+import { pause } from '../../src/entries/core.ts';
+import { FleetCache } from '../../src/entries/cache/fleet.ts';
+import { Jobs } from '../../src/entries/jobs.ts';
+import { MemoryTransactionStore, openCoordinator, saga } from '../../src/entries/transaction.ts';
+import { createApp } from '../../src/services/app/create-app.ts';
+import { memoryEngine } from '../../src/services/app/memory.ts';
+import { ModelEngine, overlay } from '../services/jobs/model-engine.ts';
+import { rows } from './closing/rows.ts';
+import { violationsOf, type Order } from './closing/run.ts';
+import { Scene } from './closing/scene.ts';
 
 it.each(Object.keys(rows))('%s closes cleanly in the documented order while it is busy', async (name) => {
   expect(await violationsOf(rows[name]!, ['in the documented order'], ['busy'])).toEqual([]);

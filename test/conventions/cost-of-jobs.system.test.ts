@@ -3,13 +3,13 @@
  * with the history. With `TEST_BUDGET=thorough`, the history has 100,000 jobs.
  */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../src/base/waiting/index.js';
-import type { Jobs, JobsOptions, Queue } from '../../src/entries/jobs.js';
-import { budget } from '../support/budget.js';
-import { costOfOne, fastClock, growthOf, idleCost } from '../support/cost.js';
-import { isInstalled } from '../support/servers/installed.js';
-import { until } from '../support/until.js';
-import * as engines from './cost/engines.js';
+import { sleepInBackground } from '../../src/base/waiting/index.ts';
+import type { Jobs, JobsOptions, Queue } from '../../src/entries/jobs.ts';
+import { budget } from '../support/budget.ts';
+import { costOfOne, fastClock, growthOf, idleCost } from '../support/cost.ts';
+import { isInstalled } from '../support/servers/installed.ts';
+import { until } from '../support/until.ts';
+import * as engines from './cost/engines.ts';
 
 interface Row {
   readonly name: string;

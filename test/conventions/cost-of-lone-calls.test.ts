@@ -2,19 +2,19 @@
 import { createHook } from 'node:async_hooks';
 import { Socket } from 'node:net';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { messagePackCodec } from '../../src/entries/codec.js';
-import { Mutex } from '../../src/entries/coordination.js';
-import { openStoreClient, openStoreReplica } from '../../src/entries/coordination/embedded.js';
-import type { Clock } from '../../src/entries/core.js';
-import { RaftNode } from '../../src/entries/raft.js';
-import { RedisRateLimiter, SqlRateLimiter } from '../../src/entries/resilience.js';
-import { defineService, implement, method, rpcClient, rpcServer, type } from '../../src/entries/rpc.js';
-import { postgresDatabase } from '../../src/entries/sql.js';
-import { MemoryJournal } from '../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../src/entries/testing.js';
-import { MemoryNetwork } from '../../src/entries/transport/memory.js';
-import { openTcpTransport } from '../../src/entries/transport/tcp.js';
-import { LocalChannel } from '../../src/io/transport/port.js';
+import { messagePackCodec } from '../../src/entries/codec.ts';
+import { Mutex } from '../../src/entries/coordination.ts';
+import { openStoreClient, openStoreReplica } from '../../src/entries/coordination/embedded.ts';
+import type { Clock } from '../../src/entries/core.ts';
+import { RaftNode } from '../../src/entries/raft.ts';
+import { RedisRateLimiter, SqlRateLimiter } from '../../src/entries/resilience.ts';
+import { defineService, implement, method, rpcClient, rpcServer, type } from '../../src/entries/rpc.ts';
+import { postgresDatabase } from '../../src/entries/sql.ts';
+import { MemoryJournal } from '../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../src/entries/transport/memory.ts';
+import { openTcpTransport } from '../../src/entries/transport/tcp.ts';
+import { LocalChannel } from '../../src/io/transport/port.ts';
 
 type Counters = Record<string, () => number>;
 

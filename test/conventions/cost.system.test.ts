@@ -3,17 +3,17 @@
  * does not grow with the history. With `TEST_BUDGET=thorough`, the history has 100,000 operations.
  */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../src/base/waiting/index.js';
-import { Mutex, type CoordinationStore } from '../../src/entries/coordination.js';
-import { systemClock, type Clock } from '../../src/entries/core.js';
-import type { Stream } from '../../src/entries/stream.js';
-import { WatchRecorder } from '../../src/tools/testing/conformance/store-fixture.js';
-import { budget, isThorough } from '../support/budget.js';
-import { costOfOne, fastClock, growthOf, idleCost, type Meter } from '../support/cost.js';
-import { isInstalled } from '../support/servers/installed.js';
-import { toArray } from '../support/to-array.js';
-import { until } from '../support/until.js';
-import * as engines from './cost/engines.js';
+import { sleepInBackground } from '../../src/base/waiting/index.ts';
+import { Mutex, type CoordinationStore } from '../../src/entries/coordination.ts';
+import { systemClock, type Clock } from '../../src/entries/core.ts';
+import type { Stream } from '../../src/entries/stream.ts';
+import { WatchRecorder } from '../../src/tools/testing/conformance/store-fixture.ts';
+import { budget, isThorough } from '../support/budget.ts';
+import { costOfOne, fastClock, growthOf, idleCost, type Meter } from '../support/cost.ts';
+import { isInstalled } from '../support/servers/installed.ts';
+import { toArray } from '../support/to-array.ts';
+import { until } from '../support/until.ts';
+import * as engines from './cost/engines.ts';
 
 interface Row {
   readonly name: string;

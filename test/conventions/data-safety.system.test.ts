@@ -3,8 +3,8 @@
  * own.
  */
 import { describe, expect, it } from 'vitest';
-import { runDataLossScenario, protocols, type DataLossScenario } from '../replication/log/lost-commits.js';
-import { KEY, startSynchronous } from '../services/primary-backup/node-cluster.js';
+import { runDataLossScenario, protocols, type DataLossScenario } from '../replication/log/lost-commits.ts';
+import { KEY, startSynchronous } from '../services/primary-backup/node-cluster.ts';
 
 describe.each(protocols)('data safety of %s', (_, open) => {
   it.each<[string, DataLossScenario]>([

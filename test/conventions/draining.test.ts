@@ -15,9 +15,9 @@ import { memoryStreams } from 'quorate/stream';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryTransactionStore, openCoordinator, Outbox, saga, sqliteDatabase } from 'quorate/transaction';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { FinalError, decideRetry } from '../../src/base/waiting/retry-decision.js';
-import { addWork, closeAfterDrain, resetWork, resumeWork, setStopping } from '../../src/base/waiting/work.js';
-import { drainApp } from '../../src/services/app/drain.js';
+import { FinalError, decideRetry } from '../../src/base/waiting/retry-decision.ts';
+import { addWork, closeAfterDrain, resetWork, resumeWork, setStopping } from '../../src/base/waiting/work.ts';
+import { drainApp } from '../../src/services/app/drain.ts';
 
 beforeEach(resetWork);
 afterAll(resetWork);

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { closableNames } from './closing/rows.js';
-import { consumerNames } from './members/consumers.js';
-import { sourceNames } from './members/sources.js';
-import { readExports, type Export } from './required-checks.js';
-import type { Row } from './table.js';
-import { loadTables } from './tables.js';
+import { closableNames } from './closing/rows.ts';
+import { consumerNames } from './members/consumers.ts';
+import { sourceNames } from './members/sources.ts';
+import { readExports, type Export } from './required-checks.ts';
+import type { Row } from './table.ts';
+import { loadTables } from './tables.ts';
 
 const tables = await loadTables();
 const isPartial = process.env['HOUSE'] !== undefined;

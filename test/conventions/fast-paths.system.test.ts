@@ -5,11 +5,11 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { seededRandom, systemClock, type Clock } from 'quorate/core';
 import { postgresDatabase, type Database } from 'quorate/sql';
 import { sqlStreams } from 'quorate/stream/sql';
-import type { Settlement } from '../../src/services/jobs/engine.js';
-import { seedsFor } from '../support/budget.js';
-import { isInstalled } from '../support/servers/installed.js';
-import { postgresUrl, startPostgres, type PostgresServer } from '../support/servers/postgres.js';
-import { jobFixtureOn, intercepted, sqliteAt } from '../services/jobs/sql/fixtures.js';
+import type { Settlement } from '../../src/services/jobs/engine.ts';
+import { seedsFor } from '../support/budget.ts';
+import { isInstalled } from '../support/servers/installed.ts';
+import { postgresUrl, startPostgres, type PostgresServer } from '../support/servers/postgres.ts';
+import { jobFixtureOn, intercepted, sqliteAt } from '../services/jobs/sql/fixtures.ts';
 
 type Choose = <const Value>(...values: Value[]) => Value;
 /**

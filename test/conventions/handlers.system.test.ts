@@ -1,16 +1,16 @@
 import Sqlite from 'libsql';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../src/base/waiting/index.js';
-import { memoryStore, Tasks } from '../../src/entries/coordination.js';
-import { FinalError, openSchedule } from '../../src/entries/jobs.js';
-import { memoryJobs } from '../../src/entries/jobs/embedded.js';
-import { memoryStreams } from '../../src/entries/stream.js';
-import { VirtualClock } from '../../src/entries/testing.js';
-import { Inbox, Notifications, Outbox, sqliteDatabase } from '../../src/entries/transaction.js';
-import { consumeRabbitMq } from '../../src/entries/transaction/rabbitmq.js';
-import { drive } from '../services/jobs/drive.js';
-import { intercept } from '../services/transaction/intercept.js';
-import { MockAmqp } from '../services/transaction/rabbitmq/mock-amqp.js';
+import { sleepInBackground } from '../../src/base/waiting/index.ts';
+import { memoryStore, Tasks } from '../../src/entries/coordination.ts';
+import { FinalError, openSchedule } from '../../src/entries/jobs.ts';
+import { memoryJobs } from '../../src/entries/jobs/embedded.ts';
+import { memoryStreams } from '../../src/entries/stream.ts';
+import { VirtualClock } from '../../src/entries/testing.ts';
+import { Inbox, Notifications, Outbox, sqliteDatabase } from '../../src/entries/transaction.ts';
+import { consumeRabbitMq } from '../../src/entries/transaction/rabbitmq.ts';
+import { drive } from '../services/jobs/drive.ts';
+import { intercept } from '../services/transaction/intercept.ts';
+import { MockAmqp } from '../services/transaction/rabbitmq/mock-amqp.ts';
 
 type Handler = (id: string, signal: AbortSignal) => Promise<unknown>;
 

@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { QuorateError } from '../../src/entries/core.js';
-import { memoryJobs } from '../../src/entries/jobs/embedded.js';
-import { Aggregate, upcasting, type StreamEngine } from '../../src/entries/stream.js';
-import { unavailable, never } from '../services/jobs/world.js';
-import { World } from '../services/stream/world.js';
-import { LARGE, MemoryCalls } from '../traffic/rpc/grpc/memory-calls.js';
+import { QuorateError } from '../../src/entries/core.ts';
+import { memoryJobs } from '../../src/entries/jobs/embedded.ts';
+import { Aggregate, upcasting, type StreamEngine } from '../../src/entries/stream.ts';
+import { unavailable, never } from '../services/jobs/world.ts';
+import { World } from '../services/stream/world.ts';
+import { LARGE, MemoryCalls } from '../traffic/rpc/grpc/memory-calls.ts';
 
 /** Opens a service in which `bad` fails or hangs. Returns a function that does some work for `bad` or for `good`. */
 type FaultScenario = (world: World, done: (name: string) => unknown) => (name: string) => Promise<unknown>;

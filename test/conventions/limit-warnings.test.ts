@@ -1,14 +1,14 @@
 import { expect, it, vi } from 'vitest';
-import { resetWarnings } from '../../src/base/core/report.js';
-import { RateLimiter } from '../../src/entries/resilience.js';
-import { idempotencyKeys } from '../../src/entries/rpc.js';
-import { openMemoryProjection, Projection } from '../../src/entries/stream.js';
-import { VirtualClock } from '../../src/entries/testing.js';
-import { checkGossipOptions } from '../../src/io/transport/gossip/options.js';
-import { checkTcpOptions } from '../../src/io/transport/tcp/options.js';
-import { checkUdpOptions } from '../../src/io/transport/udp/options.js';
-import { checkWebSocketOptions } from '../../src/io/transport/websocket/node/options.js';
-import { World } from '../services/stream/world.js';
+import { resetWarnings } from '../../src/base/core/report.ts';
+import { RateLimiter } from '../../src/entries/resilience.ts';
+import { idempotencyKeys } from '../../src/entries/rpc.ts';
+import { openMemoryProjection, Projection } from '../../src/entries/stream.ts';
+import { VirtualClock } from '../../src/entries/testing.ts';
+import { checkGossipOptions } from '../../src/io/transport/gossip/options.ts';
+import { checkTcpOptions } from '../../src/io/transport/tcp/options.ts';
+import { checkUdpOptions } from '../../src/io/transport/udp/options.ts';
+import { checkWebSocketOptions } from '../../src/io/transport/websocket/node/options.ts';
+import { World } from '../services/stream/world.ts';
 
 async function countWarnings(act: () => unknown): Promise<number> {
   resetWarnings();

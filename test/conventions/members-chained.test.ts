@@ -1,18 +1,18 @@
 /** Members that pass through a generator, heartbeats or a log on their way to a consumer. */
 import { expect, it, vi } from 'vitest';
-import { RoundRobin } from '../../src/entries/balancer.js';
-import { HealthGate } from '../../src/entries/balancer/layers.js';
-import { pause } from '../../src/entries/core.js';
-import { Heartbeats } from '../../src/entries/detector/heartbeats.js';
-import { heartbeatHealth } from '../../src/entries/health.js';
-import { balancedFetch } from '../../src/entries/http.js';
-import { RaftNode } from '../../src/entries/raft.js';
-import { rpcClient } from '../../src/entries/rpc.js';
-import { MemoryJournal } from '../../src/entries/storage/memory.js';
-import { createTransport } from '../../src/entries/transport/custom.js';
-import { consumers } from './members/consumers.js';
-import { A, B, C, Scene } from './members/scene.js';
-import { stateMachine } from './members/sources.js';
+import { RoundRobin } from '../../src/entries/balancer.ts';
+import { HealthGate } from '../../src/entries/balancer/layers.ts';
+import { pause } from '../../src/entries/core.ts';
+import { Heartbeats } from '../../src/entries/detector/heartbeats.ts';
+import { heartbeatHealth } from '../../src/entries/health.ts';
+import { balancedFetch } from '../../src/entries/http.ts';
+import { RaftNode } from '../../src/entries/raft.ts';
+import { rpcClient } from '../../src/entries/rpc.ts';
+import { MemoryJournal } from '../../src/entries/storage/memory.ts';
+import { createTransport } from '../../src/entries/transport/custom.ts';
+import { consumers } from './members/consumers.ts';
+import { A, B, C, Scene } from './members/scene.ts';
+import { stateMachine } from './members/sources.ts';
 
 const startHeartbeats = (scene: Scene, id: string, more: object, transport = scene.transport(id)) =>
   scene.own(new Heartbeats({ ...scene.options, transport, gpid: scene.gpid(), ...more }));

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { DnsEndpoints } from '../../src/entries/health/node.js';
-import { consumers, fixedConsumers } from './members/consumers.js';
-import { A, B, C, Scene, type Consumer } from './members/scene.js';
-import { sources } from './members/sources.js';
+import type { DnsEndpoints } from '../../src/entries/health/node.ts';
+import { consumers, fixedConsumers } from './members/consumers.ts';
+import { A, B, C, Scene, type Consumer } from './members/scene.ts';
+import { sources } from './members/sources.ts';
 
 /** Advances the clock until all parts use exactly these members. */
 async function expectMembers(scene: Scene, parts: readonly Consumer[], names: readonly string[]): Promise<void> {

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { openApp, type App } from '../../src/entries/app.js';
-import { Mutex } from '../../src/entries/coordination.js';
-import { catchWarnings } from '../support/warnings.js';
+import { openApp, type App } from '../../src/entries/app.ts';
+import { Mutex } from '../../src/entries/coordination.ts';
+import { catchWarnings } from '../support/warnings.ts';
 
 const typo: object = { typo: 1 };
 

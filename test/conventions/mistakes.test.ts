@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from 'quorate/core';
-import { resetWarnings } from '../../src/base/core/report.js';
-import { catchWarnings } from '../support/warnings.js';
-import type { Mistake, Mistakes } from './mistake.js';
+import { resetWarnings } from '../../src/base/core/report.ts';
+import { catchWarnings } from '../support/warnings.ts';
+import type { Mistake, Mistakes } from './mistake.ts';
 
 async function check([, call, outcome]: Mistake): Promise<void> {
   resetWarnings();

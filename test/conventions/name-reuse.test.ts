@@ -1,14 +1,14 @@
 // A server or job is removed and re-added under the same name while the old instance is still in use. The two must not
 // be confused.
-import balancers from './name-reuse/balancers.js';
-import elsewhere from './name-reuse/elsewhere.js';
-import hashing from './name-reuse/hashing.js';
-import jobs from './name-reuse/jobs.js';
-import replication from './name-reuse/replication.js';
-import services from './name-reuse/services.js';
-import traffic from './name-reuse/traffic.js';
-import transports from './name-reuse/transports.js';
-import { testCompleteness, testRows } from './parts.js';
+import balancers from './name-reuse/balancers.ts';
+import elsewhere from './name-reuse/elsewhere.ts';
+import hashing from './name-reuse/hashing.ts';
+import jobs from './name-reuse/jobs.ts';
+import replication from './name-reuse/replication.ts';
+import services from './name-reuse/services.ts';
+import traffic from './name-reuse/traffic.ts';
+import transports from './name-reuse/transports.ts';
+import { testCompleteness, testRows } from './parts.ts';
 
 const rows = [balancers, hashing, traffic, transports, replication, jobs, services];
 

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../src/entries/testing.js';
-import { nextTurn } from '../support/next-turn.js';
-import { catchWarnings } from '../support/warnings.js';
-import type { WaitCheck } from './table.js';
-import { createFixture, type ExportFactory, createWith, collectErrorSinks, allRows } from './rules-setup.js';
+import { VirtualClock } from '../../src/entries/testing.ts';
+import { nextTurn } from '../support/next-turn.ts';
+import { catchWarnings } from '../support/warnings.ts';
+import type { WaitCheck } from './table.ts';
+import { createFixture, type ExportFactory, createWith, collectErrorSinks, allRows } from './rules-setup.ts';
 
 /** Each warning is printed once per process, so each test uses a different option name. */
 let unknownOptions = 0;

@@ -1,13 +1,13 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { resetWarnings } from '../../src/base/core/report.js';
-import { processHolds } from '../../src/base/waiting/process-hold.js';
-import { systemClock, type Clock } from '../../src/entries/core.js';
-import { VirtualClock } from '../../src/tools/testing/virtual-clock.js';
-import { nextTurn } from '../support/next-turn.js';
-import { catchWarnings } from '../support/warnings.js';
-import type { WaitCheck } from './table.js';
-import { isHandle, createFixture, type ExportFactory, createWith, collectErrorSinks, allRows } from './rules-setup.js';
+import { resetWarnings } from '../../src/base/core/report.ts';
+import { processHolds } from '../../src/base/waiting/process-hold.ts';
+import { systemClock, type Clock } from '../../src/entries/core.ts';
+import { VirtualClock } from '../../src/tools/testing/virtual-clock.ts';
+import { nextTurn } from '../support/next-turn.ts';
+import { catchWarnings } from '../support/warnings.ts';
+import type { WaitCheck } from './table.ts';
+import { isHandle, createFixture, type ExportFactory, createWith, collectErrorSinks, allRows } from './rules-setup.ts';
 
 /** The functions that have thrown on a misspelt security option in every release. All others only warn. */
 const THROWS_ON_TYPO =

@@ -2,18 +2,18 @@ import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import postgres from 'postgres';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { connectPostgres } from '../../src/entries/coordination/postgres.js';
-import { sqlStore } from '../../src/entries/coordination/sql.js';
-import { connectPostgresJobs, sqlJobs } from '../../src/entries/jobs/sql.js';
-import { mysqlDatabase, postgresDatabase, type Database } from '../../src/entries/sql.js';
-import { connectPostgresStreams, sqlStreams } from '../../src/entries/stream/sql.js';
-import type { Jobs } from '../../src/entries/jobs.js';
-import type { Streams } from '../../src/entries/stream.js';
-import type { CoordinationStore } from '../../src/entries/coordination.js';
-import { markAsMaintenance } from '../../src/io/client/engine-calls.js';
-import { onEachServer } from '../services/transaction/databases.js';
-import { until } from '../support/until.js';
-import { catchWarnings } from '../support/warnings.js';
+import { connectPostgres } from '../../src/entries/coordination/postgres.ts';
+import { sqlStore } from '../../src/entries/coordination/sql.ts';
+import { connectPostgresJobs, sqlJobs } from '../../src/entries/jobs/sql.ts';
+import { mysqlDatabase, postgresDatabase, type Database } from '../../src/entries/sql.ts';
+import { connectPostgresStreams, sqlStreams } from '../../src/entries/stream/sql.ts';
+import type { Jobs } from '../../src/entries/jobs.ts';
+import type { Streams } from '../../src/entries/stream.ts';
+import type { CoordinationStore } from '../../src/entries/coordination.ts';
+import { markAsMaintenance } from '../../src/io/client/engine-calls.ts';
+import { onEachServer } from '../services/transaction/databases.ts';
+import { until } from '../support/until.ts';
+import { catchWarnings } from '../support/warnings.ts';
 
 // The conventions for using a database server (cancellation, renewals, tenants), for each SQL service and driver.
 

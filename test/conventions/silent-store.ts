@@ -1,7 +1,7 @@
-import { unlessAborted } from '../../src/base/waiting/index.js';
-import type { CoordinationStore } from '../../src/entries/coordination.js';
-import { ClosedError, type Clock } from '../../src/entries/core.js';
-import { Owners } from '../services/coordination/owners.js';
+import { unlessAborted } from '../../src/base/waiting/index.ts';
+import type { CoordinationStore } from '../../src/entries/coordination.ts';
+import { ClosedError, type Clock } from '../../src/entries/core.ts';
+import { Owners } from '../services/coordination/owners.ts';
 
 /** A store whose `get` has no answer until the store closes. */
 export function silentStore(clock: Clock): CoordinationStore {

@@ -1,4 +1,4 @@
-import type { Clock, ReportOptions } from '../../src/entries/core.js';
+import type { Clock, ReportOptions } from '../../src/entries/core.ts';
 
 /** The per-test resources that a row uses for its setup. */
 export interface RowFixture {

@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import type { Tables } from './table.js';
+import type { Tables } from './table.ts';
 
 /** Loads all tables, or only the tables selected with `HOUSE=raft,paxos`. */
 export async function loadTables(): Promise<Tables> {

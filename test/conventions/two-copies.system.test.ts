@@ -8,7 +8,7 @@ import Sqlite from 'libsql';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { optionalPackages } from '../../scripts/entries.js';
 import { filesOfThePage } from '../../scripts/build/files-of-the-page.js';
-import * as ours from './two-copies-bundle.js';
+import * as ours from './two-copies-bundle.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-copies-'));
 const outfile = join(folder, 'copy.cjs');

@@ -1,13 +1,13 @@
 // When two different things go wrong at once, the result must reflect the worse one, whichever comes first.
 import { describe } from 'vitest';
-import { testCompleteness, testRows } from './parts.js';
-import elsewhere from './two-failures/elsewhere.js';
-import jobs from './two-failures/jobs.js';
-import type { InOrder } from './two-failures/order.js';
-import streams from './two-failures/streams.js';
-import tools from './two-failures/tools.js';
-import traffic from './two-failures/traffic.js';
-import transactions from './two-failures/transactions.js';
+import { testCompleteness, testRows } from './parts.ts';
+import elsewhere from './two-failures/elsewhere.ts';
+import jobs from './two-failures/jobs.ts';
+import type { InOrder } from './two-failures/order.ts';
+import streams from './two-failures/streams.ts';
+import tools from './two-failures/tools.ts';
+import traffic from './two-failures/traffic.ts';
+import transactions from './two-failures/transactions.ts';
 
 const rows = [traffic, jobs, streams, transactions, tools];
 

@@ -1,11 +1,11 @@
 // What a listener or a getter hands out may be edited, without effect on the part or its peers.
 import { expect, it, onTestFinished } from 'vitest';
-import { CausalBroadcast } from '../../src/entries/clock/broadcast.js';
-import { Membership } from '../../src/entries/membership.js';
-import { Hints } from '../../src/entries/quorum.js';
-import { Aggregate, memoryStreams } from '../../src/entries/stream.js';
-import { VirtualClock } from '../../src/entries/testing.js';
-import { MemoryNetwork } from '../../src/entries/transport/memory.js';
+import { CausalBroadcast } from '../../src/entries/clock/broadcast.ts';
+import { Membership } from '../../src/entries/membership.ts';
+import { Hints } from '../../src/entries/quorum.ts';
+import { Aggregate, memoryStreams } from '../../src/entries/stream.ts';
+import { VirtualClock } from '../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../src/entries/transport/memory.ts';
 
 function keep<Part extends { close(): unknown }>(part: Part): Part {
   onTestFinished(() => void part.close());

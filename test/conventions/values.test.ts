@@ -1,11 +1,11 @@
 import { describe } from 'vitest';
-import { memoryStore } from '../../src/entries/coordination.js';
-import { onSqlite } from '../services/transaction/databases.js';
-import { loans } from './values/arguments.js';
-import { EXCEPT } from './values/in-memory.js';
-import { memoryRows } from './values/memory-rows.js';
-import { testLoans, testTrips } from './values/rule.js';
-import { tableTrips, testStoredBytes } from './values/services.js';
+import { memoryStore } from '../../src/entries/coordination.ts';
+import { onSqlite } from '../services/transaction/databases.ts';
+import { loans } from './values/arguments.ts';
+import { EXCEPT } from './values/in-memory.ts';
+import { memoryRows } from './values/memory-rows.ts';
+import { testLoans, testTrips } from './values/rule.ts';
+import { tableTrips, testStoredBytes } from './values/services.ts';
 
 describe('values in memory', () => {
   testTrips(memoryRows, EXCEPT);

@@ -1,4 +1,4 @@
-import { FIRST_SEED } from '../support/budget.js';
+import { FIRST_SEED } from '../support/budget.ts';
 
 /** Invariants hold for any seeds. How often the runs meet a rare event is checked only for the default ones. */
 export const hasDefaultSeeds = FIRST_SEED === 1;

@@ -1,11 +1,11 @@
 import Sqlite from 'libsql';
 import { expect, it } from 'vitest';
-import { memoryStore, Registry, Tasks } from '../../src/entries/coordination.js';
-import { withSessions } from '../../src/entries/host/sessions.js';
-import { RaftNode } from '../../src/entries/raft.js';
-import { MemoryJournal } from '../../src/entries/storage/memory.js';
-import { Outbox, sqliteDatabase } from '../../src/entries/transaction.js';
-import { MemoryNetwork } from '../../src/entries/transport/memory.js';
+import { memoryStore, Registry, Tasks } from '../../src/entries/coordination.ts';
+import { withSessions } from '../../src/entries/host/sessions.ts';
+import { RaftNode } from '../../src/entries/raft.ts';
+import { MemoryJournal } from '../../src/entries/storage/memory.ts';
+import { Outbox, sqliteDatabase } from '../../src/entries/transaction.ts';
+import { MemoryNetwork } from '../../src/entries/transport/memory.ts';
 
 /** Programs by a part of the warning that they cause. */
 const programs: Record<string, (log: (level: string, message: string) => void) => Promise<void>> = {

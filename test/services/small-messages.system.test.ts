@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { listAt, openStoreClient, openStoreReplica } from '../../src/entries/coordination/embedded.js';
-import { openJobsClient, openJobsReplica } from '../../src/entries/jobs/embedded.js';
-import { MemoryJournal } from '../../src/entries/storage/memory.js';
-import { memorySegmentFiles, openStreamsClient, openStreamsReplica } from '../../src/entries/stream/embedded.js';
-import { createTransport, type CustomTransport } from '../../src/entries/transport/custom.js';
+import { listAt, openStoreClient, openStoreReplica } from '../../src/entries/coordination/embedded.ts';
+import { openJobsClient, openJobsReplica } from '../../src/entries/jobs/embedded.ts';
+import { MemoryJournal } from '../../src/entries/storage/memory.ts';
+import { memorySegmentFiles, openStreamsClient, openStreamsReplica } from '../../src/entries/stream/embedded.ts';
+import { createTransport, type CustomTransport } from '../../src/entries/transport/custom.ts';
 
 /** Each fits into a message, and together they fill several. */
 const texts = Array.from({ length: 30 }, (_, i) => 'é'.repeat(i % 10 === 9 ? 20_000 : 4000));

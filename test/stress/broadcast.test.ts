@@ -3,7 +3,7 @@ import { CausalBroadcast } from 'quorate/clock/broadcast';
 import { seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { FIRST_SEED } from '../support/budget.js';
+import { FIRST_SEED } from '../support/budget.ts';
 
 const MEMBERS = ['a', 'b', 'c'];
 const [TICK_MS, MAX_KEPT] = [20, 100];

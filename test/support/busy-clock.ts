@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/entries/core.js';
+import type { Clock } from '../../src/entries/core.ts';
 
 /**
  * Simulates a busy process, whose timers fire before it has read pending input. `soon` calls `read` to deliver that

@@ -1,7 +1,7 @@
 /** A busy loop blocks the timer with which Vitest ends a test. These guards make it a failure that names the test. */
 import { url } from 'node:inspector';
 import { Worker } from 'node:worker_threads';
-import { VirtualClock } from '../../src/tools/testing/virtual-clock.js';
+import { VirtualClock } from '../../src/tools/testing/virtual-clock.ts';
 
 /** How many callbacks a virtual clock may schedule without any delay, before its time moves. */
 export const MAX_EVENTS_PER_INSTANT = 300_000;

@@ -1,13 +1,13 @@
 /** Meters that count a server's work. Counts are exact on a busy machine, where timings are not. */
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
-import { sleepInBackground } from '../../src/base/waiting/index.js';
-import { systemClock, type Clock } from '../../src/entries/core.js';
-import { startEtcd } from './servers/etcd.js';
-import { startMariadb } from './servers/mariadb.js';
-import { startNats } from './servers/nats.js';
-import { administer, startPostgres } from './servers/postgres.js';
-import { startRedis } from './servers/redis.js';
-import { startZooKeeper, statusOf } from './servers/zookeeper.js';
+import { sleepInBackground } from '../../src/base/waiting/index.ts';
+import { systemClock, type Clock } from '../../src/entries/core.ts';
+import { startEtcd } from './servers/etcd.ts';
+import { startMariadb } from './servers/mariadb.ts';
+import { startNats } from './servers/nats.ts';
+import { administer, startPostgres } from './servers/postgres.ts';
+import { startRedis } from './servers/redis.ts';
+import { startZooKeeper, statusOf } from './servers/zookeeper.ts';
 
 /** A server's work. A count that the server does not report is 0. */
 export interface Cost {

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { beforeEach, expect, type TestContext } from 'vitest';
-import { seededRandom, streamOf } from '../../src/base/core/random.js';
-import { resetWarnings } from '../../src/base/core/report.js';
-import { budget, FIRST_SEED } from './budget.js';
-import { requireNoBusyLoop, watchEventLoop } from './busy-loops.js';
-import { cancelLeftoverTimers } from './leftover-timers.js';
-import { skipReasonOf } from './platforms.js';
-import { isGuideTest } from './suites.js';
-import { catchWarningsOfChildren } from './warnings.js';
+import { seededRandom, streamOf } from '../../src/base/core/random.ts';
+import { resetWarnings } from '../../src/base/core/report.ts';
+import { budget, FIRST_SEED } from './budget.ts';
+import { requireNoBusyLoop, watchEventLoop } from './busy-loops.ts';
+import { cancelLeftoverTimers } from './leftover-timers.ts';
+import { skipReasonOf } from './platforms.ts';
+import { isGuideTest } from './suites.ts';
+import { catchWarningsOfChildren } from './warnings.ts';
 
 // The warning codes that fail every test, since they would mean that the library complains about valid options.
 const OPTION_WARNING_CODES = ['unknown-option', 'invalid-option'];

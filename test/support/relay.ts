@@ -1,6 +1,6 @@
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { systemClock } from '../../src/entries/core.js';
+import { systemClock } from '../../src/entries/core.ts';
 
 type Direction = 'up' | 'down';
 

@@ -1,4 +1,4 @@
 // Vitest loads this file again for each test file. What it imports is loaded once in each worker.
-import { prepareFile } from './hooks.js';
+import { prepareFile } from './hooks.ts';
 
 prepareFile();

@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/entries/core.js';
+import type { Clock } from '../../src/entries/core.ts';
 
 export const YEAR_MS = 365 * 86_400_000;
 

@@ -1,6 +1,6 @@
-import { sleepInBackground } from '../../src/base/waiting/index.js';
-import { systemClock } from '../../src/entries/core.js';
-import { nextTurn } from './next-turn.js';
+import { sleepInBackground } from '../../src/base/waiting/index.ts';
+import { systemClock } from '../../src/entries/core.ts';
+import { nextTurn } from './next-turn.ts';
 
 /** Polls the condition every 20 ms until it holds. A rejection counts as false. */
 export async function until(condition: () => Promise<boolean>): Promise<void> {

@@ -1,4 +1,4 @@
-import { VirtualClock } from '../../src/entries/testing.js';
+import { VirtualClock } from '../../src/entries/testing.ts';
 
 /** A virtual clock shared by a test's simulated processes, with helpers that advance it. */
 export class VirtualTime {

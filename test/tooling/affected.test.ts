@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { affectedTests } from '../support/affected.js';
+import { affectedTests } from '../support/affected.ts';
 
 const FILES: Record<string, string> = {
   'src/entries/raft.ts':

@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readExamples } from '../../scripts/reference/examples.js';
 import { guides } from '../../scripts/guides/manual.js';
-import { budget } from '../support/budget.js';
-import { calledNames, type CalledName } from './called-names.js';
-import { printedLines, expectedLines } from './example-output.js';
-import { canRun, needsServer, withServers } from './example-servers.js';
-import { UserProject } from './user-project.js';
+import { budget } from '../support/budget.ts';
+import { calledNames, type CalledName } from './called-names.ts';
+import { printedLines, expectedLines } from './example-output.ts';
+import { canRun, needsServer, withServers } from './example-servers.ts';
+import { UserProject } from './user-project.ts';
 
 const examples = readExamples();
 const ofStartPage = readFileSync('docs/index.md', 'utf8').matchAll(/^```ts \[(.*)\]\n([^]*?)^```$/gm);

@@ -1,9 +1,9 @@
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { connectZooKeeper } from '../../bench/peers/zookeeper/connection.js';
-import { loadZooKeeper } from '../../src/services/coordination/zookeeper/load.js';
-import { isInstalled } from '../support/servers/installed.js';
-import { startZooKeeper, type ZooKeeper } from '../support/servers/zookeeper.js';
+import { connectZooKeeper } from '../../bench/peers/zookeeper/connection.ts';
+import { loadZooKeeper } from '../../src/services/coordination/zookeeper/load.ts';
+import { isInstalled } from '../support/servers/installed.ts';
+import { startZooKeeper, type ZooKeeper } from '../support/servers/zookeeper.ts';
 
 describe.runIf(isInstalled('zookeeper'))("the benchmark's ZooKeeper client", () => {
   let server: ZooKeeper;

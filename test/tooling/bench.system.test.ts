@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { sideBySide, type Subject } from '../../bench/cluster/cases.js';
-import { runSuite, type MeasuredCase } from '../../bench/harness.js';
-import { isThorough } from '../support/budget.js';
+import { sideBySide, type Subject } from '../../bench/cluster/cases.ts';
+import { runSuite, type MeasuredCase } from '../../bench/harness.ts';
+import { isThorough } from '../support/budget.ts';
 
 /** Creates a benchmark case that returns `values` round by round, and records its calls. */
 function measured(name: string, values: readonly number[], calls: string[], peer?: string): MeasuredCase {

@@ -15,7 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { isThorough } from '../support/budget.js';
+import { isThorough } from '../support/budget.ts';
 
 /** The modification times of the sources and of the build output, in seconds. */
 const [WRITTEN, BUILT] = [1_000_000, 2_000_000];

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { entries } from '../../scripts/entries.js';
-import { install, packCheckout, run } from './installed-package.js';
+import { install, packCheckout, run } from './installed-package.ts';
 
 const project = mkdtempSync(join(tmpdir(), 'quorate-commonjs-'));
 const requireAll = `[${entries.map(({ name }) => `require('${name}')`).join()}]`;

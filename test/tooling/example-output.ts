@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { withServers } from './example-servers.js';
-import type { UserProject } from './user-project.js';
+import { withServers } from './example-servers.ts';
+import type { UserProject } from './user-project.ts';
 
 /**
  * Runs a program from the docs, with free ports and private servers. If it has `=>` comments, they must match its

@@ -1,15 +1,15 @@
-import { startConsul } from '../support/servers/consul.js';
-import { startEtcd } from '../support/servers/etcd.js';
-import { isInstalled, type EngineName } from '../support/servers/installed.js';
-import { buildKafkaMock } from '../support/servers/kafka.js';
-import { startKubernetes } from '../support/servers/kubernetes.js';
-import { startMariadb } from '../support/servers/mariadb.js';
-import { startNats } from '../support/servers/nats.js';
-import { startPostgres } from '../support/servers/postgres.js';
-import { startRabbitMq } from '../support/servers/rabbitmq.js';
-import { startRedis } from '../support/servers/redis.js';
-import { startZooKeeper } from '../support/servers/zookeeper.js';
-import { freePorts } from '../e2e/process/free-ports.js';
+import { startConsul } from '../support/servers/consul.ts';
+import { startEtcd } from '../support/servers/etcd.ts';
+import { isInstalled, type EngineName } from '../support/servers/installed.ts';
+import { buildKafkaMock } from '../support/servers/kafka.ts';
+import { startKubernetes } from '../support/servers/kubernetes.ts';
+import { startMariadb } from '../support/servers/mariadb.ts';
+import { startNats } from '../support/servers/nats.ts';
+import { startPostgres } from '../support/servers/postgres.ts';
+import { startRabbitMq } from '../support/servers/rabbitmq.ts';
+import { startRedis } from '../support/servers/redis.ts';
+import { startZooKeeper } from '../support/servers/zookeeper.ts';
+import { freePorts } from '../e2e/process/free-ports.ts';
 
 interface Server {
   readonly port: number;

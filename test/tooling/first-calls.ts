@@ -1,5 +1,5 @@
 import * as quorate from 'quorate';
-import { counter } from './counter.js';
+import { counter } from './counter.ts';
 
 const ids = ['a', 'b', 'c'];
 

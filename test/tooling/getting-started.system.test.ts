@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { isThorough } from '../support/budget.js';
-import { isInstalled } from '../support/servers/installed.js';
-import { postgresUrl, startPostgres } from '../support/servers/postgres.js';
-import { startRedis } from '../support/servers/redis.js';
-import { blocksOf, GuideProgram, type RunningProgram } from './guide-program.js';
+import { isThorough } from '../support/budget.ts';
+import { isInstalled } from '../support/servers/installed.ts';
+import { postgresUrl, startPostgres } from '../support/servers/postgres.ts';
+import { startRedis } from '../support/servers/redis.ts';
+import { blocksOf, GuideProgram, type RunningProgram } from './guide-program.ts';
 
 const ids = ['a', 'b', 'c'];
 const [store = '', jobs = '', lock = '', serverLine = ''] = blocksOf('docs/guide/getting-started.md');

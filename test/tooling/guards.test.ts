@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it, vi } from 'vitest';
-import { systemClock } from '../../src/base/core/system.js';
-import { VirtualClock } from '../../src/entries/testing.js';
-import { MAX_EVENTS_PER_INSTANT, requireNoBusyLoop } from '../support/busy-loops.js';
-import { cancelLeftoverTimers } from '../support/leftover-timers.js';
+import { systemClock } from '../../src/base/core/system.ts';
+import { VirtualClock } from '../../src/entries/testing.ts';
+import { MAX_EVENTS_PER_INSTANT, requireNoBusyLoop } from '../support/busy-loops.ts';
+import { cancelLeftoverTimers } from '../support/leftover-timers.ts';
 
 it.each<[string, (clock: VirtualClock, callback: () => void) => unknown]>([
   ['timers without a delay', (clock, callback) => clock.after(0, callback)],

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import { freePorts } from '../e2e/process/free-ports.js';
+import { freePorts } from '../e2e/process/free-ports.ts';
 
 /** A process of a {@link GuideProgram}. */
 export interface RunningProgram {

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { expectOutput } from './example-output.js';
-import { UserProject } from './user-project.js';
+import { expectOutput } from './example-output.ts';
+import { UserProject } from './user-project.ts';
 
 const guides = 'docs/guide';
 let project: UserProject;

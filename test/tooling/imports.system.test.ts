@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import { build } from 'esbuild';
 import { beforeAll, describe, expect, it } from 'vitest';
-import * as root from '../../src/index.js';
-import { isThorough } from '../support/budget.js';
-import { run } from './installed-package.js';
-import { portable } from './portable-entries.js';
-import { typeErrors } from './type-errors.js';
+import * as root from '../../src/index.ts';
+import { isThorough } from '../support/budget.ts';
+import { run } from './installed-package.ts';
+import { portable } from './portable-entries.ts';
+import { typeErrors } from './type-errors.ts';
 
 beforeAll(() => void run('.', process.execPath, ['scripts/build/when-needed.js']), 600_000);
 

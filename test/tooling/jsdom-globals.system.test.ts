@@ -4,9 +4,9 @@ import { build } from 'esbuild';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { optionalPackages } from '../../scripts/entries.js';
 import { filesOfThePage } from '../../scripts/build/files-of-the-page.js';
-import type * as utf8 from '../../src/base/core/utf8.js';
-import * as calls from './first-calls.js';
-import { portable } from './portable-entries.js';
+import type * as utf8 from '../../src/base/core/utf8.ts';
+import * as calls from './first-calls.ts';
+import { portable } from './portable-entries.ts';
 
 /** The globals that the package uses and jsdom provides. */
 const GLOBALS =

@@ -2,10 +2,10 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { continueRun, loadRun } from '../support/commands/long-run.js';
-import { commandOf, LONG_SCRIPTS, longSteps, type LongStep } from '../support/commands/long-steps.js';
-import { simulations } from '../support/commands/simulations.js';
-import { testFiles } from '../support/suites.js';
+import { continueRun, loadRun } from '../support/commands/long-run.ts';
+import { commandOf, LONG_SCRIPTS, longSteps, type LongStep } from '../support/commands/long-steps.ts';
+import { simulations } from '../support/commands/simulations.ts';
+import { testFiles } from '../support/suites.ts';
 
 describe('longSteps', () => {
   it('includes every long-running script when no folder is given', () => {

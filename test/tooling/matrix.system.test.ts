@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { ProcessRunner } from '../../scripts/matrix/children.js';
-import { runEntry, type Outcome } from '../../scripts/matrix/entry.js';
-import { formatProblems, hasPassed, table } from '../../scripts/matrix/report.js';
-import { runtimes } from '../../scripts/matrix/runtimes.js';
-import { isThorough } from '../support/budget.js';
+import { ProcessRunner } from '../../scripts/matrix/children.ts';
+import { runEntry, type Outcome } from '../../scripts/matrix/entry.ts';
+import { formatProblems, hasPassed, table } from '../../scripts/matrix/report.ts';
+import { runtimes } from '../../scripts/matrix/runtimes.ts';
+import { isThorough } from '../support/budget.ts';
 
 const TIMEOUT_MS = 180_000;
 

@@ -5,9 +5,9 @@ import { build } from 'tsup';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { entries } from '../../scripts/entries.js';
 import { filesOfThePage } from '../../scripts/build/files-of-the-page.js';
-import type * as balancers from '../../src/entries/balancer.js';
-import type * as core from '../../src/entries/core.js';
-import type * as layers from '../../src/entries/balancer/layers.js';
+import type * as balancers from '../../src/entries/balancer.ts';
+import type * as core from '../../src/entries/core.ts';
+import type * as layers from '../../src/entries/balancer/layers.ts';
 
 type Module = Readonly<Record<string, unknown>>;
 

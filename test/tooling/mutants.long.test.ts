@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { allMutants } from '../support/all-mutants.js';
-import { testFiles } from '../support/suites.js';
+import { allMutants } from '../support/all-mutants.ts';
+import { testFiles } from '../support/suites.ts';
 
 const root = new URL('../../', import.meta.url);
 const files = testFiles();

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { resultsOf } from '../stress/mutation/report.js';
-import { changedSince, nearbyFolder } from '../stress/mutation/targets.js';
+import { resultsOf } from '../stress/mutation/report.ts';
+import { changedSince, nearbyFolder } from '../stress/mutation/targets.ts';
 
 it('`changedSince` lists edited lines and untracked files, but no deleted lines', () => {
   const cwd = mkdtempSync(join(tmpdir(), 'quorate-mutation-'));

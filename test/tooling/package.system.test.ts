@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { entries } from '../../scripts/entries.js';
-import { isThorough } from '../support/budget.js';
-import { install, packCheckout, run } from './installed-package.js';
-import { portable } from './portable-entries.js';
+import { isThorough } from '../support/budget.ts';
+import { install, packCheckout, run } from './installed-package.ts';
+import { portable } from './portable-entries.ts';
 
 const root = resolve('.');
 const names = entries.map(({ name }) => name);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { skipReasonOf } from '../support/platforms.js';
+import { skipReasonOf } from '../support/platforms.ts';
 
 it.each([
   ['tools/supervisor/agent', ['darwin', 'win32']],

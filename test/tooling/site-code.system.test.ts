@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { withNarrowCode } from '../../scripts/site/code.js';
+import { withNarrowCode } from '../../scripts/site/code.ts';
 
 const pageOf = (code: string): string => `Text.\n\n\`\`\`ts\nimport { f } from 'f';\n${code}\n\`\`\`\n\nMore text.\n`;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { exportsOf, findBetaTypesInStablePaths, isStable, readStableGuides } from './stable-paths.js';
+import { exportsOf, findBetaTypesInStablePaths, isStable, readStableGuides } from './stable-paths.ts';
 
 /** For each guide, the beta paths that some of its sections are about, apart from those in its `api`. */
 const BETA_SUBJECTS: Readonly<Record<string, readonly string[]>> = {

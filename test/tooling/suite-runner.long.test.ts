@@ -1,8 +1,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { SuiteRunner } from '../support/commands/suite-runner.js';
-import { copyProject, plantIn } from '../support/mutants.js';
+import { SuiteRunner } from '../support/commands/suite-runner.ts';
+import { copyProject, plantIn } from '../support/mutants.ts';
 
 const suite = 'test/sum.test.ts';
 let folder: string;

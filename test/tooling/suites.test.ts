@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { findProgram, isInstalled } from '../support/servers/installed.js';
-import { groupOf, ISOLATED_GROUP, suiteOfFile, suitesOf, testFiles } from '../support/suites.js';
+import { findProgram, isInstalled } from '../support/servers/installed.ts';
+import { groupOf, ISOLATED_GROUP, suiteOfFile, suitesOf, testFiles } from '../support/suites.ts';
 
 describe('test suites', () => {
   it.each([

@@ -2,9 +2,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { expectOutput, expectedLines } from './example-output.js';
-import { install, packCheckout } from './installed-package.js';
-import { UserProject } from './user-project.js';
+import { expectOutput, expectedLines } from './example-output.ts';
+import { install, packCheckout } from './installed-package.ts';
+import { UserProject } from './user-project.ts';
 
 const TUTORIALS = 'docs/guide/tutorials';
 let folder: string;

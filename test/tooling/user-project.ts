@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import ts from 'typescript';
-import { typeErrors } from './type-errors.js';
+import { typeErrors } from './type-errors.ts';
 
 /** A temporary consumer project that links to the built package and to this repository's dependencies. */
 export class UserProject {

@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { inspect, type JobsView } from '../../src/entries/inspect.js';
-import { jobMetrics, Metrics } from '../../src/entries/metrics.js';
-import { durationText, examineQueues, problemsOf, type QueueReport } from '../../src/services/jobs/problems.js';
-import { JOB_ENGINES } from '../../src/tools/cli/jobs/connect.js';
-import { quorate } from './cli/in-process.js';
-import { ask, bearer, command, TOKEN } from './inspect/ask.js';
-import { stalledQueues } from './queues.js';
+import { inspect, type JobsView } from '../../src/entries/inspect.ts';
+import { jobMetrics, Metrics } from '../../src/entries/metrics.ts';
+import { durationText, examineQueues, problemsOf, type QueueReport } from '../../src/services/jobs/problems.ts';
+import { JOB_ENGINES } from '../../src/tools/cli/jobs/connect.ts';
+import { quorate } from './cli/in-process.ts';
+import { ask, bearer, command, TOKEN } from './inspect/ask.ts';
+import { stalledQueues } from './queues.ts';
 
 const blocked = (waitMs: number) => ({ blockedKey: { key: 'k', waitMs } });
 

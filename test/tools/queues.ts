@@ -1,10 +1,10 @@
 import { onTestFinished } from 'vitest';
-import { sleep } from '../../src/base/waiting/index.js';
-import { Jobs, type Queue } from '../../src/entries/jobs.js';
-import { memoryJobs } from '../../src/entries/jobs/embedded.js';
-import { VirtualClock } from '../../src/entries/testing.js';
-import { drive } from '../services/jobs/drive.js';
-import { ModelEngine } from '../services/jobs/model-engine.js';
+import { sleep } from '../../src/base/waiting/index.ts';
+import { Jobs, type Queue } from '../../src/entries/jobs.ts';
+import { memoryJobs } from '../../src/entries/jobs/embedded.ts';
+import { VirtualClock } from '../../src/entries/testing.ts';
+import { drive } from '../services/jobs/drive.ts';
+import { ModelEngine } from '../services/jobs/model-engine.ts';
 
 /** A virtual clock that lets pending promise chains settle before and after it advances. */
 export class FlushingClock extends VirtualClock {

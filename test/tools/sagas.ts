@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest';
-import { VirtualClock } from '../../src/entries/testing.js';
-import { MemoryTransactionStore, openCoordinator } from '../../src/entries/transaction.js';
+import { VirtualClock } from '../../src/entries/testing.ts';
+import { MemoryTransactionStore, openCoordinator } from '../../src/entries/transaction.ts';
 
 export const DAY = 86_400_000;
 

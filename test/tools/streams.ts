@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest';
-import { memoryStreams, type Group } from '../../src/entries/stream.js';
-import { FlushingClock } from './queues.js';
+import { memoryStreams, type Group } from '../../src/entries/stream.ts';
+import { FlushingClock } from './queues.ts';
 
 /** Streams in virtual time, on an engine whose `list` can be delayed. */
 export class StreamsFixture {

@@ -2,11 +2,11 @@ import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { LoadResult } from '../../cluster/client.js';
-import type { LoadOptions } from '../../cluster/cluster.js';
-import { direct, type Route } from '../../cluster/route.js';
-import { Scratch } from '../../cluster/scratch.js';
-import { freePorts } from '../../ports.js';
+import type { LoadResult } from '../../cluster/client.ts';
+import type { LoadOptions } from '../../cluster/cluster.ts';
+import { direct, type Route } from '../../cluster/route.ts';
+import { Scratch } from '../../cluster/scratch.ts';
+import { freePorts } from '../../ports.ts';
 
 const run = promisify(execFile);
 const folder = fileURLToPath(new URL('.', import.meta.url));

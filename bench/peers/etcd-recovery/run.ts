@@ -3,9 +3,9 @@ import { EventEmitter, once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../ports.js';
-import { ELECTION_MS, type TrialEnvironment, type Subject } from '../../recovery/trial.js';
-import { build, etcdName, fetchStatus, warnWithoutEtcd } from '../etcd-load/run.js';
+import { freePorts } from '../../ports.ts';
+import { ELECTION_MS, type TrialEnvironment, type Subject } from '../../recovery/trial.ts';
+import { build, etcdName, fetchStatus, warnWithoutEtcd } from '../etcd-load/run.ts';
 
 /** The etcd client does not retry a put, so the Go program in this folder retries after this timeout. */
 const ATTEMPT_MS = ELECTION_MS / 5;

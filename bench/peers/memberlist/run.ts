@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { LoopbackGroup } from '../../membership/loopback.js';
+import type { LoopbackGroup } from '../../membership/loopback.ts';
 
 const run = promisify(execFile);
 const binary = `${fileURLToPath(new URL('.', import.meta.url))}memberlist`;

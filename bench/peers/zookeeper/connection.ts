@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { parseAddress } from 'quorate/core';
-import type { Connection } from '../../cluster/client.js';
+import type { Connection } from '../../cluster/client.ts';
 
 /*
  * A minimal ZooKeeper client that supports only puts. It shares the cores with the servers, so it must be cheap: it

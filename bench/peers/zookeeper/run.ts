@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { loadOptionsFor } from '../../cluster/cases.js';
-import type { ClientLoadResult } from '../../cluster/client.js';
-import { Clients } from '../../cluster/clients.js';
-import type { LoadOptions } from '../../cluster/cluster.js';
-import { Scratch } from '../../cluster/scratch.js';
-import { freePorts } from '../../ports.js';
+import { loadOptionsFor } from '../../cluster/cases.ts';
+import type { ClientLoadResult } from '../../cluster/client.ts';
+import { Clients } from '../../cluster/clients.ts';
+import type { LoadOptions } from '../../cluster/cluster.ts';
+import { Scratch } from '../../cluster/scratch.ts';
+import { freePorts } from '../../ports.ts';
 
 const JARS = ['zookeeper', 'zookeeper-jute', 'slf4j-api', 'slf4j-nop', 'metrics-core', 'snappy-java'];
 const NETTY = ['buffer', 'codec', 'common', 'handler', 'resolver', 'transport'].map((part) => `netty-${part}`);

@@ -1,7 +1,7 @@
-import { h, set, write } from '../dom.js';
-import { guideLink, guides } from '../guides.js';
-import { MAX_REQUESTS, SLOWDOWN, type Service } from './service.js';
-import { SERVERS, strategies, Traffic, type Strategy } from './traffic.js';
+import { h, set, write } from '../dom.ts';
+import { guideLink, guides } from '../guides.ts';
+import { MAX_REQUESTS, SLOWDOWN, type Service } from './service.ts';
+import { SERVERS, strategies, Traffic, type Strategy } from './traffic.ts';
 
 /** Simulated time per real time: slow enough to see individual requests. */
 const SPEED = 1 / 4;

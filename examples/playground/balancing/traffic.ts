@@ -1,7 +1,7 @@
 import { LeastOutstanding, PeakEwma, RoundRobin, type Balancer } from 'quorate/balancer';
 import { seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
-import { Service } from './service.js';
+import { Service } from './service.ts';
 
 /** The servers of each service. */
 export const SERVERS: readonly string[] = ['a', 'b', 'c', 'd', 'e'];

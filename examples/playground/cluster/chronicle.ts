@@ -1,8 +1,8 @@
 import type { NodeId } from 'quorate/core';
 import type { Entry, RaftOutput, RaftRecord, Refusal, Role } from 'quorate/raft/core';
-import type { Action } from './actions.js';
-import { durableLog } from './durable-log.js';
-import { valueOf, type Server } from './server.js';
+import type { Action } from './actions.ts';
+import { durableLog } from './durable-log.ts';
+import { valueOf, type Server } from './server.ts';
 
 /** An event shown in the feed. */
 export type Event =

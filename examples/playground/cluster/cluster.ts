@@ -14,10 +14,10 @@ import {
   type RaftState,
 } from 'quorate/raft/core';
 import { calmConditions, Simulation, type SentMessage, type SimulatedProtocol } from 'quorate/testing';
-import type { Action } from './actions.js';
-import { EventLog } from './chronicle.js';
-import { durableLog } from './durable-log.js';
-import { commandOf, valueOf, type Application, type Server } from './server.js';
+import type { Action } from './actions.ts';
+import { EventLog } from './chronicle.ts';
+import { durableLog } from './durable-log.ts';
+import { commandOf, valueOf, type Application, type Server } from './server.ts';
 
 /** The ids of all possible servers, whether or not they are members. */
 export const SERVERS: readonly NodeId[] = Array.from({ length: 9 }, (_, i) => `n${i + 1}`);

@@ -1,7 +1,7 @@
-import { h } from '../dom.js';
-import { guideLink } from '../guides.js';
-import type { EventLog, TimedEvent } from './chronicle.js';
-import { explain } from './words.js';
+import { h } from '../dom.ts';
+import { guideLink } from '../guides.ts';
+import type { EventLog, TimedEvent } from './chronicle.ts';
+import { explain } from './words.ts';
 
 /** The number of recent events listed. */
 const MAX_ITEMS = 40;

@@ -1,7 +1,7 @@
-import { h, write } from '../dom.js';
-import { guideLink } from '../guides.js';
-import type { Run } from './run.js';
-import { opening, tour, type Step } from './story.js';
+import { h, write } from '../dom.ts';
+import { guideLink } from '../guides.ts';
+import type { Run } from './run.ts';
+import { opening, tour, type Step } from './story.ts';
 
 /** The card at the top of the page. It shows the instructions for each tour step, then explains the result. */
 export class GuideCard {

@@ -1,5 +1,5 @@
-import { h, svg } from '../dom.js';
-import { tools } from './tools.js';
+import { h, svg } from '../dom.ts';
+import { tools } from './tools.ts';
 
 /** The message shapes used in the diagram, and their meanings. */
 const MESSAGES: readonly (readonly [kind: string, text: string, meaning: string])[] = [

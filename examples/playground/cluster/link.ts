@@ -1,7 +1,7 @@
 import type { NodeId } from 'quorate/core';
-import type { Action, Pair, TimedAction } from './actions.js';
-import { SERVERS } from './cluster.js';
-import { MAX_RUN_MS, STEP_MS, type Recording } from './run.js';
+import type { Action, Pair, TimedAction } from './actions.ts';
+import { SERVERS } from './cluster.ts';
+import { MAX_RUN_MS, STEP_MS, type Recording } from './run.ts';
 
 /** Some messaging apps truncate longer URLs. */
 const MAX_ACTIONS = 500;

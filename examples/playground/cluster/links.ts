@@ -1,6 +1,6 @@
 import type { NodeId } from 'quorate/core';
-import { h, set } from '../dom.js';
-import { linkOf, type Cluster } from './cluster.js';
+import { h, set } from '../dom.ts';
+import { linkOf, type Cluster } from './cluster.ts';
 
 /** A button per network link, equivalent to clicking the link in the diagram. */
 export class Links {

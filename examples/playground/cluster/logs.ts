@@ -1,11 +1,11 @@
 import type { NodeId } from 'quorate/core';
 import type { Entry } from 'quorate/raft/core';
-import { h, set, write } from '../dom.js';
-import type { Cluster } from './cluster.js';
-import { logOf, viewOf, stateLabel, type ServerView } from './look.js';
-import { valueOf } from './server.js';
-import { termColor } from './terms.js';
-import type { Tool } from './tools.js';
+import { h, set, write } from '../dom.ts';
+import type { Cluster } from './cluster.ts';
+import { logOf, viewOf, stateLabel, type ServerView } from './look.ts';
+import { valueOf } from './server.ts';
+import { termColor } from './terms.ts';
+import type { Tool } from './tools.ts';
 
 /** The width of a log entry in pixels, including the gap. */
 const CELL_WIDTH = 34;

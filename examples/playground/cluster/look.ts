@@ -1,7 +1,7 @@
 import type { NodeId } from 'quorate/core';
 import type { Entry, Role } from 'quorate/raft/core';
-import { linkOf, TIMING, type Cluster } from './cluster.js';
-import { durableLog } from './durable-log.js';
+import { linkOf, TIMING, type Cluster } from './cluster.ts';
+import { durableLog } from './durable-log.ts';
 
 /** The displayed state of a server. */
 export interface ServerView {

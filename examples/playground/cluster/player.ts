@@ -1,5 +1,5 @@
-import type { Action } from './actions.js';
-import type { Run } from './run.js';
+import type { Action } from './actions.ts';
+import type { Run } from './run.ts';
 
 /** The initial speed, in simulated milliseconds per real second. */
 export const DEFAULT_SPEED = 40;

@@ -1,8 +1,8 @@
-import { h, write } from '../dom.js';
-import { SERVERS } from './cluster.js';
-import { formatLink } from './link.js';
-import type { Player } from './player.js';
-import { Run } from './run.js';
+import { h, write } from '../dom.ts';
+import { SERVERS } from './cluster.ts';
+import { formatLink } from './link.ts';
+import type { Player } from './player.ts';
+import { Run } from './run.ts';
 
 /** How many servers a new cluster may have. */
 const SIZES = [1, 3, 5, 7];

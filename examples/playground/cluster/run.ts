@@ -1,5 +1,5 @@
-import type { Action, TimedAction } from './actions.js';
-import { Cluster } from './cluster.js';
+import type { Action, TimedAction } from './actions.ts';
+import { Cluster } from './cluster.ts';
 
 /** A power of two, so that time steps add without rounding error and a run replays exactly. */
 export const STEP_MS = 1 / 8;

@@ -1,10 +1,10 @@
 import type { NodeId } from 'quorate/core';
 import type { RaftMessage } from 'quorate/raft/core';
-import { set, svg, write } from '../dom.js';
-import { linkOf, type Cluster, type InFlightMessage } from './cluster.js';
-import { viewOf, stateLabel, type ServerView } from './look.js';
-import { valueOf } from './server.js';
-import { termColor } from './terms.js';
+import { set, svg, write } from '../dom.ts';
+import { linkOf, type Cluster, type InFlightMessage } from './cluster.ts';
+import { viewOf, stateLabel, type ServerView } from './look.ts';
+import { valueOf } from './server.ts';
+import { termColor } from './terms.ts';
 
 const HEIGHT = 470;
 const RADIUS = 172;

@@ -1,9 +1,9 @@
 import type { NodeId } from 'quorate/core';
-import { guides, type Guide } from '../guides.js';
-import type { Pair } from './actions.js';
-import type { Cluster } from './cluster.js';
-import { logOf } from './look.js';
-import { Run } from './run.js';
+import { guides, type Guide } from '../guides.ts';
+import type { Pair } from './actions.ts';
+import type { Cluster } from './cluster.ts';
+import { logOf } from './look.ts';
+import { Run } from './run.ts';
 
 /** A step of the tour: the instructions, and the explanation shown once the user has followed them. */
 export interface Step {

@@ -1,20 +1,20 @@
 import type { NodeId } from 'quorate/core';
-import { h, write } from '../dom.js';
-import type { Cluster } from './cluster.js';
-import { Feed } from './feed.js';
-import { GuideCard } from './guide-card.js';
-import { keyList, legend } from './legend.js';
-import { formatLink, parseLink } from './link.js';
-import { Links } from './links.js';
-import { Logs } from './logs.js';
-import { Player } from './player.js';
-import { RequestBar } from './request-bar.js';
-import { Run } from './run.js';
-import { Stage } from './stage.js';
-import { opening } from './story.js';
-import { TimeBar } from './time-bar.js';
-import { ToolBar } from './tool-bar.js';
-import { tools, use } from './tools.js';
+import { h, write } from '../dom.ts';
+import type { Cluster } from './cluster.ts';
+import { Feed } from './feed.ts';
+import { GuideCard } from './guide-card.ts';
+import { keyList, legend } from './legend.ts';
+import { formatLink, parseLink } from './link.ts';
+import { Links } from './links.ts';
+import { Logs } from './logs.ts';
+import { Player } from './player.ts';
+import { RequestBar } from './request-bar.ts';
+import { Run } from './run.ts';
+import { Stage } from './stage.ts';
+import { opening } from './story.ts';
+import { TimeBar } from './time-bar.ts';
+import { ToolBar } from './tool-bar.ts';
+import { tools, use } from './tools.ts';
 
 /** The interactive Raft tab: diagram, controls, event feed and server logs. */
 export class ClusterTab {

@@ -1,5 +1,5 @@
-import { h, set, write } from '../dom.js';
-import { DEFAULT_SPEED, type Player } from './player.js';
+import { h, set, write } from '../dom.ts';
+import { DEFAULT_SPEED, type Player } from './player.ts';
 
 /** The playback speeds, in simulated milliseconds per real second. */
 const SPEEDS: readonly (readonly [name: string, msPerSecond: number])[] = [

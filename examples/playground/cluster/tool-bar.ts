@@ -1,5 +1,5 @@
-import { h } from '../dom.js';
-import { tools, type Tool } from './tools.js';
+import { h } from '../dom.ts';
+import { tools, type Tool } from './tools.ts';
 
 /** Chooses what a click on a server does. */
 export class ToolBar {

@@ -1,7 +1,7 @@
 import type { NodeId } from 'quorate/core';
-import type { Action, Pair } from './actions.js';
-import { linkOf, type Cluster } from './cluster.js';
-import { viewOf, type ServerView } from './look.js';
+import type { Action, Pair } from './actions.ts';
+import { linkOf, type Cluster } from './cluster.ts';
+import { viewOf, type ServerView } from './look.ts';
 
 /** An action that the user applies by clicking a server. */
 export interface Tool {

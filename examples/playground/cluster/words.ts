@@ -1,8 +1,8 @@
 import type { NodeId } from 'quorate/core';
 import type { Refusal } from 'quorate/raft/core';
-import { guides, type Guide } from '../guides.js';
-import type { Action } from './actions.js';
-import type { Event } from './chronicle.js';
+import { guides, type Guide } from '../guides.ts';
+import type { Action } from './actions.ts';
+import type { Event } from './chronicle.ts';
 
 /** The explanation of an event: what happened, why, and where to read more. */
 export interface Explanation {

@@ -1,8 +1,8 @@
 import { VirtualClock } from 'quorate/testing';
 import { Fence, memoryStore, Mutex, type CoordinationStore, type Grant } from 'quorate/coordination';
 import { pause } from 'quorate/core';
-import { clientOf } from './client.js';
-import { PausingClock } from './pausing-clock.js';
+import { clientOf } from './client.ts';
+import { PausingClock } from './pausing-clock.ts';
 
 /** How long an unresponsive owner keeps the lock. */
 export const TTL_MS = 2000;

@@ -1,7 +1,7 @@
-import { h, write } from '../dom.js';
-import { guideLink, guides } from '../guides.js';
-import { Sale, TTL_MS, type Write } from './sale.js';
-import { Timeline } from './timeline.js';
+import { h, write } from '../dom.ts';
+import { guideLink, guides } from '../guides.ts';
+import { Sale, TTL_MS, type Write } from './sale.ts';
+import { Timeline } from './timeline.ts';
 
 const SELLERS = ['Ann', 'Ben'];
 

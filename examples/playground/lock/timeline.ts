@@ -1,5 +1,5 @@
-import { set, svg } from '../dom.js';
-import { HISTORY_MS, type Sale, type Span, type Write } from './sale.js';
+import { set, svg } from '../dom.ts';
+import { HISTORY_MS, type Sale, type Span, type Write } from './sale.ts';
 
 /** The diagram's width. Small screens use `NARROW` instead, to keep marks legible. */
 const WIDTH = 900;

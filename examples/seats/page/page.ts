@@ -1,8 +1,8 @@
 /** A seat map. The page is a client of the members: it calls them and watches two queries, over WebSockets. */
 import { openClient } from 'quorate/state';
 import { openWebSocketTransport } from 'quorate/transport/websocket';
-import { booking } from '../booking.js';
-import { drawHall, showMessage, showOwn, showSeats } from './view.js';
+import { booking } from '../booking.ts';
+import { drawHall, showMessage, showOwn, showSeats } from './view.ts';
 
 /** The addresses of the members, by id. `site.ts` fills them in. */
 declare const MEMBERS: Readonly<Record<string, string>>;

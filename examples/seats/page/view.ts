@@ -1,4 +1,4 @@
-import type { Seat } from '../booking.js';
+import type { Seat } from '../booking.ts';
 
 const ROWS = [...'ABCDEFGH'];
 const SEATS_PER_ROW = 14;

@@ -2,11 +2,11 @@
  * The binary format shared by version vectors and causal contexts: a version byte, followed by node ids and
  * variable-length integers (counts).
  */
-import { checkBytes } from '../core/bytes.js';
-import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../core/counts.js';
-import { InvalidOptionError, MalformedError } from '../core/errors.js';
-import { checkNodeId, isNodeId, type NodeId } from '../core/node-id.js';
-import { isCount } from '../core/parsing.js';
+import { checkBytes } from '../core/bytes.ts';
+import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../core/counts.ts';
+import { InvalidOptionError, MalformedError } from '../core/errors.ts';
+import { checkNodeId, isNodeId, type NodeId } from '../core/node-id.ts';
+import { isCount } from '../core/parsing.ts';
 
 /** The format version, written as the first byte. */
 const FORMAT = 1;

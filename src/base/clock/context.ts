@@ -1,8 +1,8 @@
-import { InvalidOptionError } from '../core/errors.js';
-import { isNodeId, type NodeId } from '../core/node-id.js';
-import { isCount } from '../core/parsing.js';
-import { CountReader, CountWriter } from './bytes.js';
-import { isVersionVector } from './vector.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import { isNodeId, type NodeId } from '../core/node-id.ts';
+import { isCount } from '../core/parsing.ts';
+import { CountReader, CountWriter } from './bytes.ts';
+import { isVersionVector } from './vector.ts';
 
 /**
  * A set of events. Each event is identified by a dot: its node and its sequence number on that node, from 1. The set is

@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../core/errors.js';
-import { checkNodeId, isNodeId, type NodeId } from '../core/node-id.js';
-import { isCount } from '../core/parsing.js';
-import { isVersionVector, type VersionVector } from './vector.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkNodeId, isNodeId, type NodeId } from '../core/node-id.ts';
+import { isCount } from '../core/parsing.ts';
+import { isVersionVector, type VersionVector } from './vector.ts';
 
 /** The entry of one server in {@link DottedVersions}. */
 export interface DottedVersion<Value> {

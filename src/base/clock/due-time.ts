@@ -1,5 +1,5 @@
-import type { Clock } from '../core/clock.js';
-import { SteadyWallClock } from './steady.js';
+import type { Clock } from '../core/clock.ts';
+import { SteadyWallClock } from './steady.ts';
 
 /**
  * Returns a function that reads wall-clock time, for computing when stored work becomes due. The returned time follows

@@ -2,13 +2,13 @@
  * A hybrid logical clock, and functions that compare and encode its timestamps. A timestamp is a wall-clock time in
  * milliseconds, plus a counter that orders the events within that millisecond.
  */
-import { checkBytes } from '../core/bytes.js';
-import type { Clock } from '../core/clock.js';
-import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
-import { warnOnce } from '../core/report.js';
-import { isPromise } from '../core/callback-results.js';
-import { checkClock, systemClock } from '../core/system.js';
+import { checkBytes } from '../core/bytes.ts';
+import type { Clock } from '../core/clock.ts';
+import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { warnOnce } from '../core/report.ts';
+import { isPromise } from '../core/callback-results.ts';
+import { checkClock, systemClock } from '../core/system.ts';
 
 /** The largest count within a millisecond: 16 bits. */
 const MAX_COUNTER = 0xffff;

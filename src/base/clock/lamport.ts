@@ -1,7 +1,7 @@
-import { MalformedError } from '../core/errors.js';
-import { checkNodeId, type NodeId } from '../core/node-id.js';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
-import { isCount } from '../core/parsing.js';
+import { MalformedError } from '../core/errors.ts';
+import { checkNodeId, type NodeId } from '../core/node-id.ts';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { isCount } from '../core/parsing.ts';
 
 /** A timestamp of a {@link LamportClock}. Plain data. Timestamps are unique as long as node ids are unique. */
 export interface LamportTimestamp {

@@ -1,4 +1,4 @@
-import type { Clock } from '../core/clock.js';
+import type { Clock } from '../core/clock.ts';
 
 /** The wall clock has jumped if it shifts by more than this relative to the monotonic clock. */
 export const JUMP_MS = 1000;

@@ -1,6 +1,6 @@
-import { checkNodeId, isNodeId, type NodeId } from '../core/node-id.js';
-import { isCount } from '../core/parsing.js';
-import { CountReader, CountWriter } from './bytes.js';
+import { checkNodeId, isNodeId, type NodeId } from '../core/node-id.ts';
+import { isCount } from '../core/parsing.ts';
+import { CountReader, CountWriter } from './bytes.ts';
 
 /**
  * For each node, how many of its events are known. A missing node counts as 0. Immutable plain data.

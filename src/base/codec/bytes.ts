@@ -3,11 +3,11 @@
  * `count` is a variable-length integer, `block` is a byte array with a four-byte length, and `piece` is a byte array
  * with a variable-length prefix.
  */
-import { checkBytes } from '../core/bytes.js';
-import { MAX_COUNT_BYTES, readCount, writeCount } from '../core/counts.js';
-import { InvalidOptionError, MalformedError } from '../core/errors.js';
-import { numberView } from './number-view.js';
-import { decodeText, encodeText, equalsAscii } from './utf8.js';
+import { checkBytes } from '../core/bytes.ts';
+import { MAX_COUNT_BYTES, readCount, writeCount } from '../core/counts.ts';
+import { InvalidOptionError, MalformedError } from '../core/errors.ts';
+import { numberView } from './number-view.ts';
+import { decodeText, encodeText, equalsAscii } from './utf8.ts';
 
 /** `ByteWriter.begin` releases a buffer larger than this, so that one huge message does not pin memory permanently. */
 const MAX_RETAINED_BYTES = 4 << 20;

@@ -1,8 +1,8 @@
 /** The MessagePack decoder. The hexadecimal constants are type bytes from the MessagePack specification. */
-import { MalformedError } from '../core/errors.js';
-import { warnOnToString } from './not-a-buffer.js';
-import { numberView } from './number-view.js';
-import { decodeText, KeyCache } from './utf8.js';
+import { MalformedError } from '../core/errors.ts';
+import { warnOnToString } from './not-a-buffer.ts';
+import { numberView } from './number-view.ts';
+import { decodeText, KeyCache } from './utf8.ts';
 
 /** Limits that both the encoder and the decoder enforce. */
 export interface CodecLimits {

@@ -1,6 +1,6 @@
-import { isBytes } from '../core/bytes.js';
-import { QuorateError } from '../core/errors.js';
-import { isPlain } from '../core/is-plain.js';
+import { isBytes } from '../core/bytes.ts';
+import { QuorateError } from '../core/errors.ts';
+import { isPlain } from '../core/is-plain.ts';
 
 /**
  * A value cannot be encoded: it is too large, is nested too deeply, or contains an unsupported type. The supported

@@ -1,9 +1,9 @@
 /** The MessagePack encoder. The hexadecimal constants are type bytes from the MessagePack specification. */
-import { isBytes } from '../core/bytes.js';
-import { isPlain } from '../core/is-plain.js';
-import type { CodecLimits } from './decoder.js';
-import { NotEncodableError } from './encode-error.js';
-import { encodeKeepingSurrogates } from './utf8.js';
+import { isBytes } from '../core/bytes.ts';
+import { isPlain } from '../core/is-plain.ts';
+import type { CodecLimits } from './decoder.ts';
+import { NotEncodableError } from './encode-error.ts';
+import { encodeKeepingSurrogates } from './utf8.ts';
 
 /** A buffer larger than this is released after use, so that one huge value does not pin memory permanently. */
 const MAX_RETAINED_BYTES = 4_194_304;

@@ -1,9 +1,9 @@
-import { checkBytes, copyBytes } from '../core/bytes.js';
-import type { Codec } from '../core/codec.js';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
-import { Decoder } from './decoder.js';
-import { explainFailure, NotEncodableError } from './encode-error.js';
-import { Encoder } from './encoder.js';
+import { checkBytes, copyBytes } from '../core/bytes.ts';
+import type { Codec } from '../core/codec.ts';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { Decoder } from './decoder.ts';
+import { explainFailure, NotEncodableError } from './encode-error.ts';
+import { Encoder } from './encoder.ts';
 
 /** Limits of {@link messagePackCodec}. Use the same limits on both sides. */
 export interface MessagePackOptions {

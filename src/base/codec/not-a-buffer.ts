@@ -2,7 +2,7 @@
  * A `Buffer` is assignable to `Uint8Array`, so TypeScript lets a program store one and expect it back. Returning a
  * `Buffer` would change what existing programs compute, so the bytes warn when they are used as one.
  */
-import { warnOnce } from '../core/report.js';
+import { warnOnce } from '../core/report.ts';
 
 function toString(this: Uint8Array): string {
   warnOnce('Buffer', 'not-encodable', () => 'the value is a Uint8Array; use Buffer.from(value)');

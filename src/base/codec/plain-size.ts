@@ -1,7 +1,7 @@
-import { isBytes } from '../core/bytes.js';
-import { isPlain } from '../core/is-plain.js';
-import { byteLength } from '../core/utf8.js';
-import { isWellFormed } from './utf8.js';
+import { isBytes } from '../core/bytes.ts';
+import { isPlain } from '../core/is-plain.ts';
+import { byteLength } from '../core/utf8.ts';
+import { isWellFormed } from './utf8.ts';
 
 /** The maximum nesting depth of a value. Transports allow 64 levels, and the enclosing message uses some of them. */
 const MAX_DEPTH = 50;

@@ -2,8 +2,8 @@
  * Fast UTF-8 encoding and decoding for the codecs. Short ASCII strings are converted in a loop, and all others by the
  * native TextEncoder and TextDecoder.
  */
-import { warnOnce } from '../core/report.js';
-import { createDecoder, encoder } from '../core/utf8.js';
+import { warnOnce } from '../core/report.ts';
+import { createDecoder, encoder } from '../core/utf8.ts';
 
 /** From this length on, the native TextDecoder is faster than a loop. */
 export const MIN_NATIVE_BYTES = 24;

@@ -5,13 +5,13 @@
  * Unlike inline type tags, the lists cannot be confused with user data, and a receiver that ignores them still gets
  * plain data.
  */
-import { fromBase64, toBase64 } from '../core/binary-text.js';
-import { isBytes } from '../core/bytes.js';
-import { isDate } from '../core/date.js';
-import { MalformedError } from '../core/errors.js';
-import { isPlain } from '../core/is-plain.js';
-import { dateAt, systemGlobals } from '../core/system.js';
-import { NotEncodableError, pathTo } from './encode-error.js';
+import { fromBase64, toBase64 } from '../core/binary-text.ts';
+import { isBytes } from '../core/bytes.ts';
+import { isDate } from '../core/date.ts';
+import { MalformedError } from '../core/errors.ts';
+import { isPlain } from '../core/is-plain.ts';
+import { dateAt, systemGlobals } from '../core/system.ts';
+import { NotEncodableError, pathTo } from './encode-error.ts';
 
 /** The property names and array indexes that lead to a nested value. */
 type Path = readonly (string | number)[];

@@ -2,16 +2,16 @@
  * Turns the raw values of the configuration sources into validated settings, and produces the errors and warnings for
  * the user. A layer holds the values of one source, and a group is an object of nested settings.
  */
-import { isWithinEditDistance } from '../core/options.js';
-import type { StandardSchema } from '../core/standard-schema.js';
-import { ConfigError, formatProblem, type ConfigProblem } from './config-error.js';
-import { coerceBehindFallbacks } from './fallbacks.js';
-import { SchemaNames, matchSpelling, type ReportProblem } from './schema-names.js';
-import { validateCoercing, pathOf, stringsIn, type CoercedResult } from './coercion.js';
-import { ReferenceResolver } from './references.js';
-import { checkSecrets } from './secret-leaks.js';
-import type { ConfigLayer, ConfigValues } from './source.js';
-import { freeze, isGroup, pathKey, merge, valueAt, type Path } from './tree.js';
+import { isWithinEditDistance } from '../core/options.ts';
+import type { StandardSchema } from '../core/standard-schema.ts';
+import { ConfigError, formatProblem, type ConfigProblem } from './config-error.ts';
+import { coerceBehindFallbacks } from './fallbacks.ts';
+import { SchemaNames, matchSpelling, type ReportProblem } from './schema-names.ts';
+import { validateCoercing, pathOf, stringsIn, type CoercedResult } from './coercion.ts';
+import { ReferenceResolver } from './references.ts';
+import { checkSecrets } from './secret-leaks.ts';
+import type { ConfigLayer, ConfigValues } from './source.ts';
+import { freeze, isGroup, pathKey, merge, valueAt, type Path } from './tree.ts';
 
 /** The validated settings, with diagnostics. */
 export interface BuiltSettings<Value> {

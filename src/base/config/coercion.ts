@@ -3,9 +3,9 @@
  * Standard Schema does not expose its types, so this works by trial and error: each rejected string is replaced by its
  * candidate values in turn, until the schema accepts one.
  */
-import type { SchemaIssue, SchemaResult, StandardSchema } from '../core/standard-schema.js';
-import type { ConfigValues } from './source.js';
-import { isGroup, createReplacer, valueAt, type Path } from './tree.js';
+import type { SchemaIssue, SchemaResult, StandardSchema } from '../core/standard-schema.ts';
+import type { ConfigValues } from './source.ts';
+import { isGroup, createReplacer, valueAt, type Path } from './tree.ts';
 
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const BOOLEANS: Readonly<Record<string, boolean>> = {

@@ -1,4 +1,4 @@
-import { QuorateError } from '../core/errors.js';
+import { QuorateError } from '../core/errors.ts';
 
 /** One problem with the settings. It never includes the value, which may be a secret. */
 export interface ConfigProblem {

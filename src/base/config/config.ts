@@ -2,21 +2,21 @@
  * `openConfig` and the `Config` that it returns. A `Config` reads all sources, validates the merged settings, and
  * repeats this whenever a source changes. `ReloadScheduler` decides when those reloads run.
  */
-import { tryOrUndefined } from '../core/callback-results.js';
-import type { Cancel, Clock } from '../core/clock.js';
-import { copyData } from '../core/copy-data.js';
-import { ClosedError, InvalidOptionError, isQuorateError } from '../core/errors.js';
-import { Listeners } from '../core/listeners.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import { reasonOf } from '../core/reason.js';
-import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.js';
-import { checkSchema, type SchemaOutput, type StandardSchema } from '../core/standard-schema.js';
-import { checkClock } from '../core/system.js';
-import { checkSignal, exponentialMs, unlessAborted, waitAtMost, withTimeout } from '../waiting/index.js';
-import { buildSettings, type BuiltSettings, type NamedLayer } from './build.js';
-import { ConfigError, type ConfigProblem } from './config-error.js';
-import type { ConfigReadOptions, ConfigSource } from './source.js';
-import { isDeepEqual } from './tree.js';
+import { tryOrUndefined } from '../core/callback-results.ts';
+import type { Cancel, Clock } from '../core/clock.ts';
+import { copyData } from '../core/copy-data.ts';
+import { ClosedError, InvalidOptionError, isQuorateError } from '../core/errors.ts';
+import { Listeners } from '../core/listeners.ts';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.ts';
+import { reasonOf } from '../core/reason.ts';
+import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.ts';
+import { checkSchema, type SchemaOutput, type StandardSchema } from '../core/standard-schema.ts';
+import { checkClock } from '../core/system.ts';
+import { checkSignal, exponentialMs, unlessAborted, waitAtMost, withTimeout } from '../waiting/index.ts';
+import { buildSettings, type BuiltSettings, type NamedLayer } from './build.ts';
+import { ConfigError, type ConfigProblem } from './config-error.ts';
+import type { ConfigReadOptions, ConfigSource } from './source.ts';
+import { isDeepEqual } from './tree.ts';
 
 /**
  * The upper limit for the delay and timeout options: one day. A limit is needed because native timers overflow after

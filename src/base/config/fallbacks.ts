@@ -3,9 +3,9 @@
  * `"9000"`, so normal coercion would not convert it to a number, and the user's setting would be lost. This file
  * detects those strings and tries their coercions.
  */
-import type { StandardSchema } from '../core/standard-schema.js';
-import { tryValidate, pathOf, coercionsOf, stringsIn } from './coercion.js';
-import { isDeepEqual, pathKey, createReplacer, valueAt, type Path } from './tree.js';
+import type { StandardSchema } from '../core/standard-schema.ts';
+import { tryValidate, pathOf, coercionsOf, stringsIn } from './coercion.ts';
+import { isDeepEqual, pathKey, createReplacer, valueAt, type Path } from './tree.ts';
 
 /** A setting that was given as a string, with the value that the schema returned for it. */
 interface StringSetting {

@@ -2,10 +2,10 @@
  * Expands `${...}` references in the merged settings. A reference names another setting or an environment variable, and
  * may have a default or a shell operator. A layer holds the values of one configuration source.
  */
-import type { ReportProblem } from './schema-names.js';
-import { parseReference, isVariableName, type ParsedReference } from './reference-syntax.js';
-import type { ConfigLayer, ConfigValues, Definition } from './source.js';
-import { isGroup, pathKey, valueAt, type Path } from './tree.js';
+import type { ReportProblem } from './schema-names.ts';
+import { parseReference, isVariableName, type ParsedReference } from './reference-syntax.ts';
+import type { ConfigLayer, ConfigValues, Definition } from './source.ts';
+import { isGroup, pathKey, valueAt, type Path } from './tree.ts';
 
 /**
  * Limits the expanded size, in characters and values. A few lines of references could otherwise expand to gigabytes.

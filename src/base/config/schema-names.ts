@@ -1,5 +1,5 @@
-import type { StandardSchema } from '../core/standard-schema.js';
-import { childOf, isGroup, pathKey, matchingNames, type Path } from './tree.js';
+import type { StandardSchema } from '../core/standard-schema.ts';
+import { childOf, isGroup, pathKey, matchingNames, type Path } from './tree.ts';
 
 /** Reports a problem with the setting at `path`. */
 export type ReportProblem = (path: Path, message: string) => void;

@@ -1,10 +1,10 @@
 /** Detects secrets that a `${...}` reference copies into an ordinary setting, where they could be logged. */
-import { isInstance } from '../core/copies.js';
-import type { ReportProblem } from './schema-names.js';
-import { stringsIn } from './coercion.js';
-import type { ReferenceResolver, ValueUse } from './references.js';
-import { Secret } from './secret.js';
-import { valueAt } from './tree.js';
+import { isInstance } from '../core/copies.ts';
+import type { ReportProblem } from './schema-names.ts';
+import { stringsIn } from './coercion.ts';
+import type { ReferenceResolver, ValueUse } from './references.ts';
+import { Secret } from './secret.ts';
+import { valueAt } from './tree.ts';
 
 /**
  * Reports non-secret settings that contain a secret through a reference.

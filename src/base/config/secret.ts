@@ -1,4 +1,4 @@
-import { sharedSymbol } from '../core/copies.js';
+import { sharedSymbol } from '../core/copies.ts';
 
 const REDACTED = '[secret]';
 

@@ -1,5 +1,5 @@
-import { waitAtMost } from '../waiting/index.js';
-import type { ConfigReadOptions, ConfigSource, ConfigValues } from './source.js';
+import { waitAtMost } from '../waiting/index.ts';
+import type { ConfigReadOptions, ConfigSource, ConfigValues } from './source.ts';
 
 /** How long `reload` waits for the store before it uses the version that the watch has delivered. */
 const GET_MS = 2000;

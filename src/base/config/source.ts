@@ -1,5 +1,5 @@
-import type { Clock } from '../core/clock.js';
-import type { ConfigProblem } from './config-error.js';
+import type { Clock } from '../core/clock.ts';
+import type { ConfigProblem } from './config-error.ts';
 
 /**
  * Settings by name. Values are strings, numbers, booleans, null, arrays and nested objects. Other values, such as

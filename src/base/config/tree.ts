@@ -1,10 +1,10 @@
 /** Helpers that look up, merge and compare values in a tree of nested settings. */
-import { equalBytes, isBytes } from '../core/bytes.js';
-import { isInstance } from '../core/copies.js';
-import { isDate } from '../core/date.js';
-import { isPlain } from '../core/is-plain.js';
-import { Secret } from './secret.js';
-import type { ConfigValues } from './source.js';
+import { equalBytes, isBytes } from '../core/bytes.ts';
+import { isInstance } from '../core/copies.ts';
+import { isDate } from '../core/date.ts';
+import { isPlain } from '../core/is-plain.ts';
+import { Secret } from './secret.ts';
+import type { ConfigValues } from './source.ts';
 
 /** The path of a setting, outermost name first. A list item is named by its index. */
 export type Path = readonly string[];

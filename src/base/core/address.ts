@@ -1,4 +1,4 @@
-import { InvalidOptionError } from './errors.js';
+import { InvalidOptionError } from './errors.ts';
 
 /** A host and a port to listen on or connect to. */
 export interface HostPort {

@@ -2,8 +2,8 @@
  * The base class of protocol state machines. A machine does no I/O: it collects effects (disk writes, messages and
  * outputs), which its host fetches with `take()` and performs.
  */
-import { addEffect, NOTHING, type Decision, type Effects, type Input, type Machine, type Outgoing } from './machine.js';
-import type { NodeId } from './node-id.js';
+import { addEffect, NOTHING, type Decision, type Effects, type Input, type Machine, type Outgoing } from './machine.ts';
+import type { NodeId } from './node-id.ts';
 
 /** The fields of the state that {@link BaseMachine} itself uses. */
 interface BaseState {

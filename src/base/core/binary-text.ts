@@ -1,5 +1,5 @@
 /** Conversions between bytes, base64 and binary strings, which hold one byte per character. */
-import { createDecoder, encoder } from './utf8.js';
+import { createDecoder, encoder } from './utf8.ts';
 
 /** The number of arguments that is safe to pass in one call on all engines. */
 const MAX_ARGUMENTS = 8192;

@@ -1,5 +1,5 @@
 /** Helpers for reading the body of an HTTP request or response. */
-import { QuorateError } from './errors.js';
+import { QuorateError } from './errors.ts';
 
 const NO_BYTES = new Uint8Array(0);
 

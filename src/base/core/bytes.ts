@@ -1,5 +1,5 @@
 /** Helpers for byte arrays, including a pooled allocator for small arrays. */
-import { InvalidOptionError } from './errors.js';
+import { InvalidOptionError } from './errors.ts';
 
 /**
  * The size of a slab: a shared buffer from which small arrays are carved, as in Node's Buffer pool. The size is a

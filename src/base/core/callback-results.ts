@@ -2,9 +2,9 @@
  * Guards against mistakes in user-supplied callbacks, such as an async function or a generator where a plain function
  * is required.
  */
-import { InvalidOptionError } from './errors.js';
-import { isObject } from './is-object.js';
-import { checkFunction } from './options.js';
+import { InvalidOptionError } from './errors.ts';
+import { isObject } from './is-object.ts';
+import { checkFunction } from './options.ts';
 
 /** Whether a value is a thenable. Unlike `instanceof`, this recognises promises from other libraries and realms. */
 export function isPromise(value: unknown): value is PromiseLike<unknown> {

@@ -5,7 +5,7 @@
  * callback, however, V8 adds the awaiting `async` functions to a stack trace, so these helpers capture the stack again
  * there. Successful calls pay nothing. If several calls share an error, it shows only one caller.
  */
-import { isQuorateError, type QuorateError } from './errors.js';
+import { isQuorateError, type QuorateError } from './errors.ts';
 
 /** Replaces an error's stack with the current one, if the engine can. Call it after an `await`. */
 export function withCallerStack<Failure extends Error>(error: Failure): Failure {

@@ -2,10 +2,10 @@
  * Detects user callbacks that return a failure instead of throwing it. This is an easy mistake with `fetch`, which
  * resolves even if the HTTP status is an error.
  */
-import { QuorateError } from './errors.js';
-import { isError } from './reason.js';
-import { warnOnce as warnProcessOnce, type WarnOnce } from './report.js';
-import { IS_FAILURE_STATUS, isErrorResponse } from './response.js';
+import { QuorateError } from './errors.ts';
+import { isError } from './reason.ts';
+import { warnOnce as warnProcessOnce, type WarnOnce } from './report.ts';
+import { IS_FAILURE_STATUS, isErrorResponse } from './response.ts';
 
 /**
  * The statuses that a healthy replica returns for a missing key, an unchanged value or an outdated write. They cause no

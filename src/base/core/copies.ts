@@ -2,8 +2,8 @@
  * Lets copies of this package in one thread accept each other's objects. Bundlers make such copies: Next.js has one
  * for routes and another for pages. Private state has no stable format, so only copies of the same version share it.
  */
-import { systemGlobals } from './system.js';
-import { VERSION } from './version.js';
+import { systemGlobals } from './system.ts';
+import { VERSION } from './version.ts';
 
 /** A symbol that is the same in all copies. */
 export function sharedSymbol(name: string): symbol {

@@ -1,8 +1,8 @@
 /** Copies values, so that the library and its caller share no object. */
-import { isDate } from './date.js';
-import { isObject } from './is-object.js';
-import { isPlain } from './is-plain.js';
-import { dateAt } from './system.js';
+import { isDate } from './date.ts';
+import { isObject } from './is-object.ts';
+import { isPlain } from './is-plain.ts';
+import { dateAt } from './system.ts';
 
 /**
  * Returns a deep copy of arrays, plain objects, typed arrays, dates, maps and sets, which may be circular. Unlike

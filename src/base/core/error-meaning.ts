@@ -3,11 +3,11 @@
  * effect (`outcome`), whether the error is temporary (`duration`), and which side caused it (`fault`). The kind
  * `not-taken` means that no server accepted the call.
  */
-import { ERRORS, OTHER, type ErrorCode, type ErrorMeaning } from './error-table.js';
-import { hasBrand, isQuorateError, type QuorateError } from './errors.js';
-import { CONNECTION_LOST, failedBeforeSending, refersToServer, type PlatformError } from './network-errors.js';
-import { hasUnknownMark, isDefiniteRefusal } from './outcome.js';
-import { causesOf, isResourceExhausted } from './reason.js';
+import { ERRORS, OTHER, type ErrorCode, type ErrorMeaning } from './error-table.ts';
+import { hasBrand, isQuorateError, type QuorateError } from './errors.ts';
+import { CONNECTION_LOST, failedBeforeSending, refersToServer, type PlatformError } from './network-errors.ts';
+import { hasUnknownMark, isDefiniteRefusal } from './outcome.ts';
+import { causesOf, isResourceExhausted } from './reason.ts';
 
 /** Limits the recursion, since an error may contain itself. */
 const MAX_DEPTH = 4;

@@ -2,7 +2,7 @@
  * The table of all error codes. Each code maps to an `ErrorMeaning`, which says whether a retry can help, which side is
  * at fault, and which gRPC or HTTP status to use.
  */
-import type { Outcome } from './errors.js';
+import type { Outcome } from './errors.ts';
 
 /** The kinds of errors. The guide to errors explains each, and lists its codes. */
 export type ErrorKind =

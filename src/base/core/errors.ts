@@ -1,6 +1,6 @@
-import type { ErrorCode } from './error-table.js';
-import { isObject } from './is-object.js';
-import { isError } from './reason.js';
+import type { ErrorCode } from './error-table.ts';
+import { isObject } from './is-object.ts';
+import { isError } from './reason.ts';
 
 /** Marks every error of this library. A registered symbol is shared by all loaded copies of the package. */
 const BRAND = Symbol.for('quorate.error');

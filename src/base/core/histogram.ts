@@ -1,4 +1,4 @@
-import { InvalidOptionError } from './errors.js';
+import { InvalidOptionError } from './errors.ts';
 
 /** The counts of a {@link Histogram}, as plain numbers. */
 export interface HistogramStatus {

@@ -3,9 +3,9 @@
  * `unknown`. A call that has not begun has no effect, and throws the original error instead. A check such as
  * `requireHeld` throws the reason itself, because programs compare the two.
  */
-import { isQuorateError } from './errors.js';
-import { withUnknownOutcome } from './outcome.js';
-import { causesOf } from './reason.js';
+import { isQuorateError } from './errors.ts';
+import { withUnknownOutcome } from './outcome.ts';
+import { causesOf } from './reason.ts';
 
 const ORIGINAL = /* @__PURE__ */ Symbol.for('quorate.interruption');
 

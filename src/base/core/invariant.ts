@@ -1,4 +1,4 @@
-import { QuorateError } from './errors.js';
+import { QuorateError } from './errors.ts';
 
 /**
  * Asserts a condition that only a bug can make false. The check also runs in production: if a protocol state machine

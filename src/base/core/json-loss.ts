@@ -1,5 +1,5 @@
 /** Encodes users' values as JSON, and warns of the parts that do not survive a round trip. */
-import { warnerOf, type WarningOwner } from './report.js';
+import { warnerOf, type WarningOwner } from './report.ts';
 
 /** Where a value is stored, and how it is read. */
 export interface JsonTarget {

@@ -1,4 +1,4 @@
-import { describeValue, QuorateError } from './errors.js';
+import { describeValue, QuorateError } from './errors.ts';
 
 /** The key of an entry in a collection. Numbers sort before strings. Strings sort by UTF-16 code unit, as with `<`. */
 export type Key = string | number;

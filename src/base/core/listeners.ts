@@ -1,5 +1,5 @@
-import { callListeners } from './call-listener.js';
-import type { Cancel } from './clock.js';
+import { callListeners } from './call-listener.ts';
+import type { Cancel } from './clock.ts';
 
 /**
  * The listeners of a `subscribe` method. Every listener receives all changes in order, including changes that another

@@ -1,6 +1,6 @@
 /** Adapts the user's logger (pino, winston, `console` or a function) to the `Log` function that the library calls. */
-import { InvalidOptionError } from './errors.js';
-import { isError } from './reason.js';
+import { InvalidOptionError } from './errors.ts';
+import { isError } from './reason.ts';
 
 /** The severity of a line in a {@link Log}, from lowest to highest. */
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal';

@@ -1,5 +1,5 @@
-import { shared } from './copies.js';
-import type { NodeId } from './node-id.js';
+import { shared } from './copies.ts';
+import type { NodeId } from './node-id.ts';
 
 /**
  * A protocol as a deterministic state machine, with no clock, randomness or I/O. A host passes inputs to `step`, gets

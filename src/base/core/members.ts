@@ -1,8 +1,8 @@
-import { InvalidOptionError } from './errors.js';
-import { isObject } from './is-object.js';
-import { isPlain } from './is-plain.js';
-import type { NodeId } from './node-id.js';
-import { checkRecord } from './options.js';
+import { InvalidOptionError } from './errors.ts';
+import { isObject } from './is-object.ts';
+import { isPlain } from './is-plain.ts';
+import type { NodeId } from './node-id.ts';
+import { checkRecord } from './options.ts';
 
 /**
  * Members that do not change: a list of names, or a record of addresses by name, with `null` where the transport knows

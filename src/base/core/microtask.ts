@@ -1,4 +1,4 @@
-import { callListeners } from './call-listener.js';
+import { callListeners } from './call-listener.ts';
 
 /**
  * Runs a callback in a microtask. It avoids `queueMicrotask`, because Jest's fake timers replace that function and

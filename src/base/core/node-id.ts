@@ -1,4 +1,4 @@
-import { InvalidOptionError } from './errors.js';
+import { InvalidOptionError } from './errors.ts';
 
 /**
  * The name of a member of a cluster: a short printable string that you choose and that stays the same across restarts.

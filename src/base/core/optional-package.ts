@@ -1,6 +1,6 @@
-import { QuorateError } from './errors.js';
-import { isObject } from './is-object.js';
-import { reasonOf } from './reason.js';
+import { QuorateError } from './errors.ts';
+import { isObject } from './is-object.ts';
+import { reasonOf } from './reason.ts';
 
 /** Matches the "module not found" errors of Node.js, Bun, Deno and bundlers. */
 const NOT_FOUND = /MODULE_NOT_FOUND|cannot find (module|package)|could not (resolve|find)|failed to resolve/i;

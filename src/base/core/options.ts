@@ -1,7 +1,7 @@
 /** Validation of user options: checks of values, and detection of unknown or misspelled option names. */
-import { InvalidOptionError, QuorateError } from './errors.js';
-import { isObject } from './is-object.js';
-import { warn, createWarnOnce, warnerOf, warnOnce, type LogOptions, type WarningOwner } from './report.js';
+import { InvalidOptionError, QuorateError } from './errors.ts';
+import { isObject } from './is-object.ts';
+import { warn, createWarnOnce, warnerOf, warnOnce, type LogOptions, type WarningOwner } from './report.ts';
 
 const MAX_SAFE_INTEGER = 2 ** 53 - 1;
 

@@ -3,9 +3,9 @@
  * cannot know that, so each call with several attempts or steps corrects it here. This file does not import the error
  * table, which would add 6 kB to the bundle of each policy.
  */
-import { hasBrand, isQuorateError, RETRY_LATER, type Outcome, type QuorateError } from './errors.js';
-import { failedBeforeSending } from './network-errors.js';
-import { causesOf, isError } from './reason.js';
+import { hasBrand, isQuorateError, RETRY_LATER, type Outcome, type QuorateError } from './errors.ts';
+import { failedBeforeSending } from './network-errors.ts';
+import { causesOf, isError } from './reason.ts';
 
 /** Marks an error whose outcome was corrected to `unknown`. The value says whether it is still a definite refusal. */
 const CORRECTED = /* @__PURE__ */ Symbol.for('quorate.corrected-outcome');

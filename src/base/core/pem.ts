@@ -1,4 +1,4 @@
-import { decoder } from './utf8.js';
+import { decoder } from './utf8.ts';
 
 /** A PEM block without headers: a label and base64, whose line breaks may be any whitespace or a literal `\n`. */
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:[A-Za-z0-9+/=\s]|\\[rn])*)-----END \1-----/g;

@@ -3,7 +3,7 @@
  * runs tests in their own realm, so `instanceof` fails there for objects that Node.js itself creates, such as its
  * errors and the results of `structuredClone`.
  */
-import { isObject } from './is-object.js';
+import { isObject } from './is-object.ts';
 
 function isFromOtherRealm(value: unknown, className: string): boolean {
   if (!isObject(value) || value instanceof Object) return false;

@@ -2,11 +2,11 @@
  * Delivers warnings and background failures to the user's `onError` or `log`. Without those options they become process
  * warnings, which are throttled so that a recurring problem does not flood the output.
  */
-import { callListeners } from './call-listener.js';
-import type { Clock } from './clock.js';
-import { isLogger, ALLOWED_LOGGERS, toLog, type Log, type Logger } from './log.js';
-import { reasonOf } from './reason.js';
-import { systemClock } from './system.js';
+import { callListeners } from './call-listener.ts';
+import type { Clock } from './clock.ts';
+import { isLogger, ALLOWED_LOGGERS, toLog, type Log, type Logger } from './log.ts';
+import { reasonOf } from './reason.ts';
+import { systemClock } from './system.ts';
 
 /** The option `log`, which says where warnings go. */
 export interface LogOptions {

@@ -1,4 +1,4 @@
-import { isServerFailure, isUnavailable } from './http-status.js';
+import { isServerFailure, isUnavailable } from './http-status.ts';
 
 /** Statuses that can be a correct response to a deletion, or to a duplicate or outdated write. */
 const AMBIGUOUS_STATUSES: readonly number[] = [400, 404, 409, 410, 412, 422];

@@ -1,4 +1,4 @@
-import { InvalidOptionError } from './errors.js';
+import { InvalidOptionError } from './errors.ts';
 
 /**
  * A schema of any library that follows Standard Schema, version 1 (https://standardschema.dev): zod, valibot, arktype

@@ -1,10 +1,10 @@
 /** Portable access to the platform's clock, timers, random numbers and hash functions. */
-import type { Cancel, Clock } from './clock.js';
-import { InvalidOptionError } from './errors.js';
-import { heapFlagsOf, oldSpaceBytes, usedOldBytes } from './heap-size.js';
-import { inMicrotask } from './microtask.js';
-import { parseWaitMs } from './reason.js';
-import { encoder } from './utf8.js';
+import type { Cancel, Clock } from './clock.ts';
+import { InvalidOptionError } from './errors.ts';
+import { heapFlagsOf, oldSpaceBytes, usedOldBytes } from './heap-size.ts';
+import { inMicrotask } from './microtask.ts';
+import { parseWaitMs } from './reason.ts';
+import { encoder } from './utf8.ts';
 
 /** Whether this is the runtime of Cloudflare Workers, by the check that Cloudflare documents. */
 export const isWorkerd: boolean = /* @__PURE__ */ (() =>

@@ -1,5 +1,5 @@
-import { checkBytes } from './bytes.js';
-import { MalformedError } from './errors.js';
+import { checkBytes } from './bytes.ts';
+import { MalformedError } from './errors.ts';
 
 /**
  * Decodes a text file: UTF-8 or UTF-16, with or without a byte-order mark. Converts all line endings to `\n`.

@@ -1,6 +1,6 @@
-import type { Clock } from './clock.js';
-import type { Codec } from './codec.js';
-import type { NodeId } from './node-id.js';
+import type { Clock } from './clock.ts';
+import type { Codec } from './codec.ts';
+import type { NodeId } from './node-id.ts';
 
 /**
  * Carries messages between nodes with datagram semantics. A message may be lost, duplicated or reordered, but is never

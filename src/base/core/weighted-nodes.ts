@@ -1,5 +1,5 @@
-import { isObject } from './is-object.js';
-import { isPlain } from './is-plain.js';
+import { isObject } from './is-object.ts';
+import { isPlain } from './is-plain.ts';
 
 /** A list of nodes, each a name (weight 1) or a name with a weight: `['a', ['b', 2]]`. */
 export type Nodes = Iterable<string | readonly [node: string, weight: number]>;

@@ -3,12 +3,12 @@
  * class `BucketHash` maps buckets to nodes: its method `checked` validates the node list, and its methods `name` and
  * `assignSavedBuckets` assign buckets to nodes.
  */
-import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
-import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';
-import type { NodesLike } from './consistent-hash.js';
-import { hashKey32, type KeyHash } from './key.js';
-import { derive32, mix32 } from './mix.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.ts';
+import type { NodesLike } from './consistent-hash.ts';
+import { hashKey32, type KeyHash } from './key.ts';
+import { derive32, mix32 } from './mix.ts';
 
 const MAX_CAPACITY = 0x100_0000;
 /** Salt for the second hash of a key, which picks another bucket if the first was removed. */

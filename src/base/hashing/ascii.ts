@@ -1,4 +1,4 @@
-import { mix32, scrambleWord, mixWord } from './mix.js';
+import { mix32, scrambleWord, mixWord } from './mix.ts';
 
 /**
  * Computes the MurmurHash3 value `hashKey32(head + tail, seed) | 0` for ASCII strings. It avoids concatenating and

@@ -1,9 +1,9 @@
-import { InvalidOptionError } from '../core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
-import { checkSync } from '../core/callback-results.js';
-import { checkNodes, sortedNames, type ConsistentHash, type Nodes, type NodesLike } from './consistent-hash.js';
-import type { Key, KeyLike } from './key.js';
-import { HashRing } from './ring.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkSync } from '../core/callback-results.ts';
+import { checkNodes, sortedNames, type ConsistentHash, type Nodes, type NodesLike } from './consistent-hash.ts';
+import type { Key, KeyLike } from './key.ts';
+import { HashRing } from './ring.ts';
 
 /** One unit of load on a node. It counts until you call `done`. */
 export interface Lease {

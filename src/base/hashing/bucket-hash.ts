@@ -2,8 +2,8 @@
  * The code that `AnchorHash` and `MementoHash` share. Both map a key to a numbered bucket, and each bucket that is in
  * use belongs to one node.
  */
-import { MalformedError } from '../core/errors.js';
-import { checkNumber } from '../core/options.js';
+import { MalformedError } from '../core/errors.ts';
+import { checkNumber } from '../core/options.ts';
 import {
   checkEqualWeight,
   checkNode,
@@ -11,10 +11,10 @@ import {
   sortedNames,
   type ConsistentHash,
   type NodesLike,
-} from './consistent-hash.js';
-import type { KeyHash, KeyLike } from './key.js';
-import { lookupHash, type LookupHash } from './lookup-hash.js';
-import { rankByRehashing } from './mix.js';
+} from './consistent-hash.ts';
+import type { KeyHash, KeyLike } from './key.ts';
+import { lookupHash, type LookupHash } from './lookup-hash.ts';
+import { rankByRehashing } from './mix.ts';
 
 /** The state of an {@link AnchorHash} or a {@link MementoHash}, as plain data. */
 export interface BucketState {

@@ -1,9 +1,9 @@
-import { InvalidOptionError } from '../core/errors.js';
-import { checkList, checkNumber } from '../core/options.js';
-import { isWeights, type NodesLike } from '../core/weighted-nodes.js';
-import type { Key } from './key.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkList, checkNumber } from '../core/options.ts';
+import { isWeights, type NodesLike } from '../core/weighted-nodes.ts';
+import type { Key } from './key.ts';
 
-export type { Nodes, NodesLike } from '../core/weighted-nodes.js';
+export type { Nodes, NodesLike } from '../core/weighted-nodes.ts';
 
 /**
  * Places keys on nodes so that few keys move when nodes come and go. Every process with the same nodes and weights

@@ -1,5 +1,5 @@
-import { bytesOf } from './key.js';
-import { mix32, scrambleWord, mixWord, wordAt } from './mix.js';
+import { bytesOf } from './key.ts';
+import { mix32, scrambleWord, mixWord, wordAt } from './mix.ts';
 
 const ZERO = 0x30;
 const NINE = 0x39;

@@ -1,9 +1,9 @@
-import { checkOptionKeysLite, checkOptions } from '../core/options.js';
-import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
-import { jumpOfHash } from './jump.js';
-import { hashKey32, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './layout-hash.js';
-import { rankByRehashing } from './mix.js';
+import { checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkEqualWeight, type NodesLike } from './consistent-hash.ts';
+import { jumpOfHash } from './jump.ts';
+import { hashKey32, type KeyHash } from './key.ts';
+import { LaidOut, type Layout } from './layout-hash.ts';
+import { rankByRehashing } from './mix.ts';
 
 /** Options of {@link JumpHash}. */
 export interface JumpHashOptions {

@@ -2,9 +2,9 @@
  * Jump consistent hashing. The algorithm runs a 64-bit linear congruential generator, seeded with the key. For speed,
  * the generator is emulated with 32-bit integers.
  */
-import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber } from '../core/options.js';
-import { mix32 } from './mix.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkNumber } from '../core/options.ts';
+import { mix32 } from './mix.ts';
 
 /** The valid bucket counts. It is a constant so that `jump` allocates nothing. */
 const BUCKET_RANGE = { min: 1, max: 0x7fff_ffff };

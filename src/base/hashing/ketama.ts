@@ -1,11 +1,11 @@
-import { isBytes } from '../core/bytes.js';
-import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
-import type { NodesLike } from './consistent-hash.js';
-import { bytesOf, type Key } from './key.js';
-import { wordAt } from './mix.js';
-import type { PointList } from './points.js';
-import { MAX_POINTS, Ring } from './ring.js';
+import { isBytes } from '../core/bytes.ts';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import type { NodesLike } from './consistent-hash.ts';
+import { bytesOf, type Key } from './key.ts';
+import { wordAt } from './mix.ts';
+import type { PointList } from './points.ts';
+import { MAX_POINTS, Ring } from './ring.ts';
 
 /** A function that returns the 16-byte MD5 hash of its input. It must not keep or change the input. */
 export type Md5 = (bytes: Uint8Array) => Uint8Array;

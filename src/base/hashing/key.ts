@@ -1,9 +1,9 @@
 /** Key types, and the default hash functions for keys (MurmurHash3). */
 import library from 'murmurhash3js-revisited';
-import { isBytes } from '../core/bytes.js';
-import { InvalidOptionError } from '../core/errors.js';
-import { warnOnce } from '../core/report.js';
-import { encoder } from '../core/utf8.js';
+import { isBytes } from '../core/bytes.ts';
+import { InvalidOptionError } from '../core/errors.ts';
+import { warnOnce } from '../core/report.ts';
+import { encoder } from '../core/utf8.ts';
 
 const murmur = library as typeof library & { inputValidation: boolean };
 

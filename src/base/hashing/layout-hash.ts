@@ -1,7 +1,7 @@
-import { checkNumber } from '../core/options.js';
-import { checkNode, checkNodes, sortedNames, type ConsistentHash, type NodesLike } from './consistent-hash.js';
-import type { KeyHash, KeyLike } from './key.js';
-import { lookupHash, type LookupHash } from './lookup-hash.js';
+import { checkNumber } from '../core/options.ts';
+import { checkNode, checkNodes, sortedNames, type ConsistentHash, type NodesLike } from './consistent-hash.ts';
+import type { KeyHash, KeyLike } from './key.ts';
+import { lookupHash, type LookupHash } from './lookup-hash.ts';
 
 /**
  * A precomputed lookup structure, such as a ring or a table, that maps key hashes to nodes. A node is identified by its

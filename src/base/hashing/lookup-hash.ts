@@ -1,6 +1,6 @@
-import { checkFunction } from '../core/options.js';
-import { tryOrUndefined } from '../core/callback-results.js';
-import { toUint32, hashKey32, toKey, type Key, type KeyHash, type KeyLike } from './key.js';
+import { checkFunction } from '../core/options.ts';
+import { tryOrUndefined } from '../core/callback-results.ts';
+import { toUint32, hashKey32, toKey, type Key, type KeyHash, type KeyLike } from './key.ts';
 
 /** Hashes any lookup key to an unsigned 32-bit integer. */
 export type LookupHash = (key: KeyLike) => number;

@@ -2,13 +2,13 @@
  * Maglev hashing: a key's hash selects a slot in a lookup table, and each slot holds a node. The base class
  * `LaidOut` manages the node list, and calls `layOut` to rebuild the table after a change.
  */
-import { InvalidOptionError } from '../core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
-import { checkSync } from '../core/callback-results.js';
-import type { NodesLike } from './consistent-hash.js';
-import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './layout-hash.js';
-import { mix32 } from './mix.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkSync } from '../core/callback-results.ts';
+import type { NodesLike } from './consistent-hash.ts';
+import { hashKey32, checkNotBigint, type KeyHash } from './key.ts';
+import { LaidOut, type Layout } from './layout-hash.ts';
+import { mix32 } from './mix.ts';
 
 const MAX_TABLE_SIZE = 0x100_0000;
 /**

@@ -1,9 +1,9 @@
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
-import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
-import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './layout-hash.js';
-import { derive32 } from './mix.js';
-import { PointCache, type Points } from './points.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkEqualWeight, type NodesLike } from './consistent-hash.ts';
+import { hashKey32, checkNotBigint, type KeyHash } from './key.ts';
+import { LaidOut, type Layout } from './layout-hash.ts';
+import { derive32 } from './mix.ts';
+import { PointCache, type Points } from './points.ts';
 
 /** Options of {@link MultiProbe}. */
 export interface MultiProbeOptions {

@@ -1,10 +1,10 @@
-import { crc32, crc32Word } from '../core/crc32.js';
-import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber } from '../core/options.js';
-import type { NodesLike } from './consistent-hash.js';
-import { bytesOf } from './key.js';
-import type { PointList } from './points.js';
-import { Ring } from './ring.js';
+import { crc32, crc32Word } from '../core/crc32.ts';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkNumber } from '../core/options.ts';
+import type { NodesLike } from './consistent-hash.ts';
+import { bytesOf } from './key.ts';
+import type { PointList } from './points.ts';
+import { Ring } from './ring.ts';
 
 const POINTS_PER_WEIGHT = 160;
 const MAX_WEIGHT = 65_535;

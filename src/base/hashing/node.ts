@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { NodesLike } from './consistent-hash.js';
-import { KetamaRing } from './ketama.js';
+import type { NodesLike } from './consistent-hash.ts';
+import { KetamaRing } from './ketama.ts';
 
 /**
  * Returns the MD5 hash of bytes, for `KetamaRing`. Do not use it for security: collisions are easy to create. Throws if

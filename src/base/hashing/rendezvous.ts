@@ -1,8 +1,8 @@
-import { checkOptionKeysLite, checkOptions } from '../core/options.js';
-import type { NodesLike } from './consistent-hash.js';
-import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './layout-hash.js';
-import { mix32 } from './mix.js';
+import { checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import type { NodesLike } from './consistent-hash.ts';
+import { hashKey32, checkNotBigint, type KeyHash } from './key.ts';
+import { LaidOut, type Layout } from './layout-hash.ts';
+import { mix32 } from './mix.ts';
 
 /** Options of {@link RendezvousHash}. */
 export interface RendezvousHashOptions {

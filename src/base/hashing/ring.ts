@@ -2,15 +2,15 @@
  * Hash rings. The base class `LaidOut` manages the node list. It calls `admit` to validate each new node, and
  * `layOut` to rebuild the ring after a change.
  */
-import { sum } from '../core/arithmetic.js';
-import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
-import { warnOnce } from '../core/report.js';
-import type { NodesLike } from './consistent-hash.js';
-import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './layout-hash.js';
-import { hashSequence } from './hash-sequence.js';
-import { PointCache, type PointList, type Points } from './points.js';
+import { sum } from '../core/arithmetic.ts';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { warnOnce } from '../core/report.ts';
+import type { NodesLike } from './consistent-hash.ts';
+import { hashKey32, checkNotBigint, type KeyHash } from './key.ts';
+import { LaidOut, type Layout } from './layout-hash.ts';
+import { hashSequence } from './hash-sequence.ts';
+import { PointCache, type PointList, type Points } from './points.ts';
 
 /** The maximum number of points (virtual nodes). It limits a ring to half a gigabyte, or twice that during sorting. */
 export const MAX_POINTS = 2 ** 26;

@@ -1,8 +1,8 @@
-import { groupBy } from '../collections/grouped.js';
-import { InvalidOptionError } from '../core/errors.js';
-import { checkFunction, checkNumber } from '../core/options.js';
-import type { ConsistentHash } from './consistent-hash.js';
-import type { Key, KeyLike } from './key.js';
+import { groupBy } from '../collections/grouped.ts';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkFunction, checkNumber } from '../core/options.ts';
+import type { ConsistentHash } from './consistent-hash.ts';
+import type { Key, KeyLike } from './key.ts';
 
 /**
  * A function that returns the zone of a node, or its zones from the widest to the narrowest, such as region, zone and

@@ -2,10 +2,10 @@
  * Formats, parses and compares gpids (global process ids). A gpid identifies one run of a process, from its start to
  * its exit, so a restarted process has a new gpid.
  */
-import { InvalidOptionError, MalformedError } from '../core/errors.js';
-import { checkNumber, checkOptions } from '../core/options.js';
-import { warnOnce } from '../core/report.js';
-import { canonicalIp } from './ip.js';
+import { InvalidOptionError, MalformedError } from '../core/errors.ts';
+import { checkNumber, checkOptions } from '../core/options.ts';
+import { warnOnce } from '../core/report.ts';
+import { canonicalIp } from './ip.ts';
 
 /**
  * A global process id, which identifies one run of one process. Plain data. Two runs can share a gpid only if the

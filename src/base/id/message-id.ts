@@ -1,9 +1,9 @@
 /** A message id is a gpid (global process id, which changes at every restart) followed by a counter. */
-import { MalformedError, QuorateError } from '../core/errors.js';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
-import { warnOnce } from '../core/report.js';
-import { systemGlobals } from '../core/system.js';
-import { compareGpids, formatGpid, parseGpid, parseOption, type Gpid } from './gpid.js';
+import { MalformedError, QuorateError } from '../core/errors.ts';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { warnOnce } from '../core/report.ts';
+import { systemGlobals } from '../core/system.ts';
+import { compareGpids, formatGpid, parseGpid, parseOption, type Gpid } from './gpid.ts';
 
 /** The parts of a message id. */
 export interface MessageId {

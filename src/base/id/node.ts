@@ -6,11 +6,11 @@ import { randomBytes } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
-import { InvalidOptionError } from '../core/errors.js';
-import { checkOptionKeysLite, checkOptions } from '../core/options.js';
-import { isPromise } from '../core/callback-results.js';
-import { formatGpid, parseGpid, type Gpid } from './gpid.js';
-import { recordLocalGpid, recordSharedGpid } from './message-id.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { isPromise } from '../core/callback-results.ts';
+import { formatGpid, parseGpid, type Gpid } from './gpid.ts';
+import { recordLocalGpid, recordSharedGpid } from './message-id.ts';
 
 /** Options of {@link localGpid}. */
 export interface LocalGpidOptions {

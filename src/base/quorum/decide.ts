@@ -1,10 +1,10 @@
 /** Evaluates a quorum system against votes, a set of members, or log indexes. */
-import { InvalidOptionError } from '../core/errors.js';
-import type { NodeId } from '../core/node-id.js';
-import { checkList, checkRecord } from '../core/options.js';
-import { isPromise } from '../core/callback-results.js';
-import { hasReached, highestReached } from './reached.js';
-import { checkSystem, type QuorumSystem } from './system.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import type { NodeId } from '../core/node-id.ts';
+import { checkList, checkRecord } from '../core/options.ts';
+import { isPromise } from '../core/callback-results.ts';
+import { hasReached, highestReached } from './reached.ts';
+import { checkSystem, type QuorumSystem } from './system.ts';
 
 /** The result of a vote. `won`: a quorum said yes. `lost`: no quorum can say yes any more. `pending`: still open. */
 export type VoteResult = 'won' | 'lost' | 'pending';

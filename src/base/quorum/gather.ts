@@ -2,20 +2,20 @@
  * `gather` sends a request to the members of a quorum system, and collects their answers until a quorum has accepted or
  * none is possible. It can start with a few members, and add more when these fail or are slow.
  */
-import { withCallerStack } from '../core/caller-stack.js';
-import type { Cancel, Clock } from '../core/clock.js';
-import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.js';
-import type { NodeId } from '../core/node-id.js';
-import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import { isError, reasonOf } from '../core/reason.js';
-import { ignoreRejection, isPromise } from '../core/callback-results.js';
-import { checkClock } from '../core/system.js';
-import { checkSignal, deferred, holdProcess, linkAbortToBody, onAbort, onDeadline } from '../waiting/index.js';
-import { checkResponse } from '../core/check-response.js';
-import { isErrorStatus, isServerFailure, responseStatusOf } from '../core/http-status.js';
-import { isUsersOwn } from '../core/outcome.js';
-import { hasReached } from './reached.js';
-import { checkSystem, formatSystem, isSystem, type Part, type QuorumSystem } from './system.js';
+import { withCallerStack } from '../core/caller-stack.ts';
+import type { Cancel, Clock } from '../core/clock.ts';
+import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.ts';
+import type { NodeId } from '../core/node-id.ts';
+import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.ts';
+import { isError, reasonOf } from '../core/reason.ts';
+import { ignoreRejection, isPromise } from '../core/callback-results.ts';
+import { checkClock } from '../core/system.ts';
+import { checkSignal, deferred, holdProcess, linkAbortToBody, onAbort, onDeadline } from '../waiting/index.ts';
+import { checkResponse } from '../core/check-response.ts';
+import { isErrorStatus, isServerFailure, responseStatusOf } from '../core/http-status.ts';
+import { isUsersOwn } from '../core/outcome.ts';
+import { hasReached } from './reached.ts';
+import { checkSystem, formatSystem, isSystem, type Part, type QuorumSystem } from './system.ts';
 
 /** Asks one member. It should stop when the signal aborts. */
 export type MemberRequest<Answer> = (member: NodeId, signal: AbortSignal) => PromiseLike<Answer>;

@@ -1,13 +1,13 @@
 /**
  * Hinted handoff: while a member is down, another member keeps its writes as hints, and delivers them when it is back.
  */
-import { OverloadedError } from '../core/errors.js';
-import type { NodeId } from '../core/node-id.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import { checkSignal } from '../waiting/index.js';
-import { checkResponse } from '../core/check-response.js';
-import { copyData } from '../core/copy-data.js';
-import { asOneCall } from '../core/outcome.js';
+import { OverloadedError } from '../core/errors.ts';
+import type { NodeId } from '../core/node-id.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.ts';
+import { checkSignal } from '../waiting/index.ts';
+import { checkResponse } from '../core/check-response.ts';
+import { copyData } from '../core/copy-data.ts';
+import { asOneCall } from '../core/outcome.ts';
 
 /** A value that is kept for its home, the member that should have stored it. Plain data. */
 export type Hint<Value> = readonly [home: NodeId, value: Value];

@@ -1,9 +1,9 @@
 /** Checks that the quorums of two systems always intersect, by searching for a counterexample. */
-import { QuorateError } from '../core/errors.js';
-import type { NodeId } from '../core/node-id.js';
-import { hasReached } from './reached.js';
-import { PartialEvaluator, type PartialState } from './partial-evaluator.js';
-import { checkSystem, type QuorumSystem } from './system.js';
+import { QuorateError } from '../core/errors.ts';
+import type { NodeId } from '../core/node-id.ts';
+import { hasReached } from './reached.ts';
+import { PartialEvaluator, type PartialState } from './partial-evaluator.ts';
+import { checkSystem, type QuorumSystem } from './system.ts';
 
 /** How many failed partial assignments {@link disjointQuorums} memoizes before it gives up. */
 const MAX_MEMOIZED = 50_000;

@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../core/errors.js';
-import { namesOf, type FixedMembers } from '../core/members.js';
-import type { NodeId } from '../core/node-id.js';
-import { makeSystem, type QuorumSystem } from './system.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import { namesOf, type FixedMembers } from '../core/members.ts';
+import type { NodeId } from '../core/node-id.ts';
+import { makeSystem, type QuorumSystem } from './system.ts';
 
 /** The size of a majority of `size` members: more than half. Returns 0 for 0 members. @throws InvalidOptionError */
 export function majoritySize(size: number): number {

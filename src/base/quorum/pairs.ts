@@ -1,11 +1,11 @@
 /** Pairs of quorum systems whose quorums must intersect: for reads and writes, and for the phases of Paxos. */
-import type { FixedMembers } from '../core/members.js';
-import type { NodeId } from '../core/node-id.js';
-import { checkNumber } from '../core/options.js';
-import { requireIntersection } from './intersection.js';
-import { checkMembers, majoritySize } from './majority.js';
-import { checkGrid } from './systems.js';
-import { and, checkSystem, dual, makeSystem, or, type QuorumSystem } from './system.js';
+import type { FixedMembers } from '../core/members.ts';
+import type { NodeId } from '../core/node-id.ts';
+import { checkNumber } from '../core/options.ts';
+import { requireIntersection } from './intersection.ts';
+import { checkMembers, majoritySize } from './majority.ts';
+import { checkGrid } from './systems.ts';
+import { and, checkSystem, dual, makeSystem, or, type QuorumSystem } from './system.ts';
 
 /** The quorums for reads and for writes. Every read quorum intersects every write quorum. */
 export interface ReadWriteSystem {

@@ -2,8 +2,8 @@
  * Incremental evaluation of a quorum system, for searches that include or exclude one member at a time. A system is a
  * tree: each node has a threshold and weighted parts, which are members or nested systems.
  */
-import type { NodeId } from '../core/node-id.js';
-import { isSystem, type QuorumSystem } from './system.js';
+import type { NodeId } from '../core/node-id.ts';
+import { isSystem, type QuorumSystem } from './system.ts';
 
 /** A marker in `PartialState.weights`: this nested system has reached its threshold. */
 const WON = -1;

@@ -2,8 +2,8 @@
  * Evaluates a quorum system's `program`: its nested systems, flattened into numbers in postfix order. Each system is a
  * four-number header, followed by its parts and their optional weights.
  */
-import { InvalidOptionError } from '../core/errors.js';
-import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.ts';
 
 // A scratch stack, reused by all evaluations to avoid allocation. A Float64Array would be slower overall: V8 boxes the
 // integers read from it as doubles, and the boxed values would spread into log entries and messages.

@@ -1,10 +1,10 @@
-import { InvalidOptionError } from '../core/errors.js';
-import type { NodeId } from '../core/node-id.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
-import { checkClock } from '../core/system.js';
-import { checkResponse } from '../core/check-response.js';
-import { onDeadline } from '../waiting/index.js';
-import { isQuorum } from './decide.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import type { NodeId } from '../core/node-id.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.ts';
+import { checkClock } from '../core/system.ts';
+import { checkResponse } from '../core/check-response.ts';
+import { onDeadline } from '../waiting/index.ts';
+import { isQuorum } from './decide.ts';
 import {
   DEFAULT_TIMEOUT_MS,
   GatherCall,
@@ -13,9 +13,9 @@ import {
   type MemberRequest,
   QuorumNotReachedError,
   type QuorumOptions,
-} from './gather.js';
-import { readWrite, type ReadWriteSystem } from './pairs.js';
-import { checkSystem, isSystem, type QuorumSystem } from './system.js';
+} from './gather.ts';
+import { readWrite, type ReadWriteSystem } from './pairs.ts';
+import { checkSystem, isSystem, type QuorumSystem } from './system.ts';
 
 const ANY_NUMBER = { min: -Infinity, max: Infinity, integer: false };
 

@@ -2,11 +2,11 @@
  * Sloppy quorums, as in Dynamo. The homes of a key are the members that should store it. If a home does not respond, a
  * fallback member stores the value in its place, and counts towards the quorum.
  */
-import type { Cancel, Clock } from '../core/clock.js';
-import type { NodeId } from '../core/node-id.js';
-import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
-import { checkClock } from '../core/system.js';
-import { deferred, onAbort, onDeadline } from '../waiting/index.js';
+import type { Cancel, Clock } from '../core/clock.ts';
+import type { NodeId } from '../core/node-id.ts';
+import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.ts';
+import { checkClock } from '../core/system.ts';
+import { deferred, onAbort, onDeadline } from '../waiting/index.ts';
 import {
   DEFAULT_TIMEOUT_MS,
   DELAY_RANGE,
@@ -16,9 +16,9 @@ import {
   type Gathered,
   type GatherOptions,
   type WithAsyncAccepts,
-} from './gather.js';
-import { checkMembers } from './majority.js';
-import { checkSystem, or, type QuorumSystem } from './system.js';
+} from './gather.ts';
+import { checkMembers } from './majority.ts';
+import { checkSystem, or, type QuorumSystem } from './system.ts';
 
 /** Options of {@link sloppyQuorum}. */
 export interface SloppyQuorumOptions<Answer> extends Omit<GatherOptions<Answer>, 'first' | 'mayAsk'> {

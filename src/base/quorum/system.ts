@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../core/errors.js';
-import { checkNodeId, type NodeId } from '../core/node-id.js';
-import { checkNumber } from '../core/options.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkNodeId, type NodeId } from '../core/node-id.ts';
+import { checkNumber } from '../core/options.ts';
 
 /** A part of a {@link QuorumSystem}: a member, or another system. */
 export type Part = NodeId | QuorumSystem;

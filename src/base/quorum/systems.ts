@@ -1,12 +1,12 @@
 /**
  * Constructors for well-known quorum systems: weighted voting, grids, trees, walls, hierarchies and Byzantine systems.
  */
-import { InvalidOptionError } from '../core/errors.js';
-import type { FixedMembers } from '../core/members.js';
-import type { NodeId } from '../core/node-id.js';
-import { checkList, checkNumber, checkRecord } from '../core/options.js';
-import { checkMembers, majoritySize } from './majority.js';
-import { and, choose, formatSystem, isSystem, makeSystem, or, type Part, type QuorumSystem } from './system.js';
+import { InvalidOptionError } from '../core/errors.ts';
+import type { FixedMembers } from '../core/members.ts';
+import type { NodeId } from '../core/node-id.ts';
+import { checkList, checkNumber, checkRecord } from '../core/options.ts';
+import { checkMembers, majoritySize } from './majority.ts';
+import { and, choose, formatSystem, isSystem, makeSystem, or, type Part, type QuorumSystem } from './system.ts';
 
 /** The largest sum of weights. */
 const MAX_TOTAL_WEIGHT = 0x7fff_ffff;

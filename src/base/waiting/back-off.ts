@@ -1,11 +1,11 @@
 /** Exponential backoff, and the retry loops that use it. */
-import type { Clock } from '../core/clock.js';
-import { isTemporary } from '../core/error-meaning.js';
-import { isQuorateError } from '../core/errors.js';
-import { systemRandom } from '../core/system.js';
-import { sleep, sleepInBackground } from './sleep.js';
-import { holdProcessUntil } from './process-hold.js';
-import { recordLastError, withAnySignal } from './signals.js';
+import type { Clock } from '../core/clock.ts';
+import { isTemporary } from '../core/error-meaning.ts';
+import { isQuorateError } from '../core/errors.ts';
+import { systemRandom } from '../core/system.ts';
+import { sleep, sleepInBackground } from './sleep.ts';
+import { holdProcessUntil } from './process-hold.ts';
+import { recordLastError, withAnySignal } from './signals.ts';
 
 /** The backoff between attempts, in milliseconds. */
 export interface BackOff {

@@ -1,5 +1,5 @@
-import type { Clock } from '../core/clock.js';
-import { soon } from './timers.js';
+import type { Clock } from '../core/clock.ts';
+import { soon } from './timers.ts';
 
 /** Options of {@link Batch}. */
 export interface BatchOptions<Item> {

@@ -1,7 +1,7 @@
-import type { Clock } from '../core/clock.js';
-import { inMicrotask } from '../core/microtask.js';
-import { mayLoseTimers } from '../core/system.js';
-import { soon } from './timers.js';
+import type { Clock } from '../core/clock.ts';
+import { inMicrotask } from '../core/microtask.ts';
+import { mayLoseTimers } from '../core/system.ts';
+import { soon } from './timers.ts';
 
 /**
  * The clock is read again in a microtask after this many uses. A loop that awaits only cache hits never yields to the

@@ -1,7 +1,7 @@
-import { EventQueue } from '../collections/event-queue.js';
-import type { Cancel, Clock } from '../core/clock.js';
-import { mayLoseTimers } from '../core/system.js';
-import { onDeadline } from './timers.js';
+import { EventQueue } from '../collections/event-queue.ts';
+import type { Cancel, Clock } from '../core/clock.ts';
+import { mayLoseTimers } from '../core/system.ts';
+import { onDeadline } from './timers.ts';
 
 /** {@link Deadlines} removes finished calls from its queue once they outnumber the open calls by more than this. */
 const COMPACTION_SLACK = 64;

@@ -1,11 +1,11 @@
-import { ClosedError, QuorateError } from '../core/errors.js';
-import type { NodeId } from '../core/node-id.js';
-import { warnOnce } from '../core/report.js';
-import { systemClock } from '../core/system.js';
-import type { Channel, SendQueue } from '../core/transport.js';
-import { holdProcess } from './process-hold.js';
-import { checkSignal, onAbort } from './signals.js';
-import { sleepInBackground } from './sleep.js';
+import { ClosedError, QuorateError } from '../core/errors.ts';
+import type { NodeId } from '../core/node-id.ts';
+import { warnOnce } from '../core/report.ts';
+import { systemClock } from '../core/system.ts';
+import type { Channel, SendQueue } from '../core/transport.ts';
+import { holdProcess } from './process-hold.ts';
+import { checkSignal, onAbort } from './signals.ts';
+import { sleepInBackground } from './sleep.ts';
 
 /**
  * A queue can drain in microtasks, so a loop of sends could block timers and I/O. Every so many waits therefore end

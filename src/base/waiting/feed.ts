@@ -1,6 +1,6 @@
-import type { Cancel } from '../core/clock.js';
-import { deferred, type Deferred } from './timeout.js';
-import { onAbort } from './signals.js';
+import type { Cancel } from '../core/clock.ts';
+import { deferred, type Deferred } from './timeout.ts';
+import { onAbort } from './signals.ts';
 
 /** Options of a {@link Feed}. */
 interface FeedOptions<Value> {

@@ -1,5 +1,5 @@
-import { OverloadedError } from '../core/errors.js';
-import { deferred, unlessAborted, withTimeout, type TimeoutOptions } from './timeout.js';
+import { OverloadedError } from '../core/errors.ts';
+import { deferred, unlessAborted, withTimeout, type TimeoutOptions } from './timeout.ts';
 
 /**
  * A FIFO mutex per key: work for the same key runs serially, in call order. The lock is held until the work settles.

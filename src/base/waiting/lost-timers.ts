@@ -3,9 +3,9 @@
  * tests. Only this folder asks whether that can happen (`mayLoseTimers`). Other code uses `Deadlines`, `CachedTime` or
  * the functions below.
  */
-import type { Clock } from '../core/clock.js';
-import { mayLoseTimers } from '../core/system.js';
-import { sleep } from './sleep.js';
+import type { Clock } from '../core/clock.ts';
+import { mayLoseTimers } from '../core/system.ts';
+import { sleep } from './sleep.ts';
 
 /**
  * Declares a backup for a timer that several callers rely on. Each caller calls the result, which runs `backup` if the

@@ -3,11 +3,11 @@
  * process could otherwise exit in the middle of a call. Open waits are reference-counted, and each reference is called
  * a hold.
  */
-import type { Cancel, Clock } from '../core/clock.js';
-import { sharedWeakSet } from '../core/copies.js';
-import { hasRealTimers, isFake, isWorkerd } from '../core/system.js';
-import type { SimulatedClock } from './simulated.js';
-import { LONGEST_TIMER_MS } from './timers.js';
+import type { Cancel, Clock } from '../core/clock.ts';
+import { sharedWeakSet } from '../core/copies.ts';
+import { hasRealTimers, isFake, isWorkerd } from '../core/system.ts';
+import type { SimulatedClock } from './simulated.ts';
+import { LONGEST_TIMER_MS } from './timers.ts';
 
 /** A Node.js timer. A browser's timer is a number, and has neither method. */
 interface Timer {

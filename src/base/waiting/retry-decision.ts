@@ -8,11 +8,11 @@ import {
   QuorateError,
   type QuorateErrorOptions,
   RETRY_LATER,
-} from '../core/errors.js';
-import { checkNumber, checkOptions } from '../core/options.js';
-import { causesOf, retryAfterOf } from '../core/reason.js';
-import { backOffMs, type BackOff } from './back-off.js';
-import { isProcessStopping } from './work.js';
+} from '../core/errors.ts';
+import { checkNumber, checkOptions } from '../core/options.ts';
+import { causesOf, retryAfterOf } from '../core/reason.ts';
+import { backOffMs, type BackOff } from './back-off.ts';
+import { isProcessStopping } from './work.ts';
 
 /**
  * Throw this from a handler or a step that cannot succeed, so that it is not retried. A job, a record or a RabbitMQ

@@ -3,16 +3,16 @@
  * stop a handler that ignores its signal, so the runner reports such a handler, waits for it for a limited time, and
  * then abandons it.
  */
-import { warnIfErrorReturned } from '../core/check-response.js';
-import type { Cancel, Clock } from '../core/clock.js';
-import { QuorateError, TimeoutError } from '../core/errors.js';
-import { checkNumber } from '../core/options.js';
-import type { Report, WarnOnce } from '../core/report.js';
-import { deferred, waitAtMost } from './timeout.js';
-import { sleepInBackground } from './sleep.js';
-import { trackLastError, onAbort, withAnySignal, type LastError } from './signals.js';
-import { observeOrigin, runObserved } from './simulated.js';
-import { onDeadline, soon } from './timers.js';
+import { warnIfErrorReturned } from '../core/check-response.ts';
+import type { Cancel, Clock } from '../core/clock.ts';
+import { QuorateError, TimeoutError } from '../core/errors.ts';
+import { checkNumber } from '../core/options.ts';
+import type { Report, WarnOnce } from '../core/report.ts';
+import { deferred, waitAtMost } from './timeout.ts';
+import { sleepInBackground } from './sleep.ts';
+import { trackLastError, onAbort, withAnySignal, type LastError } from './signals.ts';
+import { observeOrigin, runObserved } from './simulated.ts';
+import { onDeadline, soon } from './timers.ts';
 
 /**
  * The grace period in which an aborted handler must return. A handler that is still running after it is called stuck.

@@ -4,15 +4,15 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { constants } from 'node:os';
-import type { Cancel } from '../core/clock.js';
-import { sharedSymbol } from '../core/copies.js';
-import { isQuorateError, TimeoutError } from '../core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.js';
-import { systemClock } from '../core/system.js';
-import { waitAtMost } from './timeout.js';
-import { onDeadline } from './timers.js';
-import { resumeWork, setStopping } from './work.js';
+import type { Cancel } from '../core/clock.ts';
+import { sharedSymbol } from '../core/copies.ts';
+import { isQuorateError, TimeoutError } from '../core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../core/options.ts';
+import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.ts';
+import { systemClock } from '../core/system.ts';
+import { waitAtMost } from './timeout.ts';
+import { onDeadline } from './timers.ts';
+import { resumeWork, setStopping } from './work.ts';
 
 /** Options of {@link stopOnSignals}. */
 export interface StopOnSignalsOptions extends ReportOptions {

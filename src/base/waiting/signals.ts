@@ -2,8 +2,8 @@
  * Helpers that watch and combine abort signals without leaking listeners. A signal can also carry the latest error of a
  * retry loop, so that a timeout can report why the attempts failed.
  */
-import type { Cancel } from '../core/clock.js';
-import { InvalidOptionError } from '../core/errors.js';
+import type { Cancel } from '../core/clock.ts';
+import { InvalidOptionError } from '../core/errors.ts';
 
 /** Holds the latest retry error within a `withTimeout` call, so that a timeout can report it. */
 export interface LastError {

@@ -1,7 +1,7 @@
 /**
  * Hooks through which the test simulator observes waits and calls of user code. With a real clock they have no effect.
  */
-import type { Cancel, Clock } from '../core/clock.js';
+import type { Cancel, Clock } from '../core/clock.ts';
 
 /** One call of the user's code. */
 export interface Activity {

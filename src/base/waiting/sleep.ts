@@ -1,7 +1,7 @@
-import type { Clock } from '../core/clock.js';
-import { holdProcessUntil } from './process-hold.js';
-import { onAbort } from './signals.js';
-import { after } from './timers.js';
+import type { Clock } from '../core/clock.ts';
+import { holdProcessUntil } from './process-hold.ts';
+import { onAbort } from './signals.ts';
+import { after } from './timers.ts';
 
 /** Waits for `ms` milliseconds, and keeps the process alive. @throws `signal.reason` if the signal aborts */
 export async function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {

@@ -1,7 +1,7 @@
-import type { Cancel, Clock } from '../core/clock.js';
-import { ClosedError } from '../core/errors.js';
-import { onDeadline } from './timers.js';
-import { CLOSE_MS, DRAIN_MS } from './work.js';
+import type { Cancel, Clock } from '../core/clock.ts';
+import { ClosedError } from '../core/errors.ts';
+import { onDeadline } from './timers.ts';
+import { CLOSE_MS, DRAIN_MS } from './work.ts';
 
 /**
  * The calls of a part that wait for the user's store or database, which has no timeout and cannot be aborted. Once the

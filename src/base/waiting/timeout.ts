@@ -1,10 +1,10 @@
 /** Helpers that limit a wait with a timeout and an abort signal. */
-import { withCallerStack } from '../core/caller-stack.js';
-import type { Cancel, Clock } from '../core/clock.js';
-import { TimeoutError, type Outcome } from '../core/errors.js';
-import { holdProcess } from './process-hold.js';
-import { trackLastError, onAbort } from './signals.js';
-import { onDeadline } from './timers.js';
+import { withCallerStack } from '../core/caller-stack.ts';
+import type { Cancel, Clock } from '../core/clock.ts';
+import { TimeoutError, type Outcome } from '../core/errors.ts';
+import { holdProcess } from './process-hold.ts';
+import { trackLastError, onAbort } from './signals.ts';
+import { onDeadline } from './timers.ts';
 
 /** The timeout and abort signal that limit a wait. */
 export interface WaitLimit {

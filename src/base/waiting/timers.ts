@@ -1,5 +1,5 @@
-import type { Cancel, Clock } from '../core/clock.js';
-import { inMicrotask } from '../core/microtask.js';
+import type { Cancel, Clock } from '../core/clock.ts';
+import { inMicrotask } from '../core/microtask.ts';
 
 /** The longest delay that native timers support. `systemClock` caps longer delays at this value. */
 export const LONGEST_TIMER_MS = 0x7fff_ffff;

@@ -1,4 +1,4 @@
-import { watchTimeout, type WaitLimit } from './timeout.js';
+import { watchTimeout, type WaitLimit } from './timeout.ts';
 
 /** Calls that wait until a condition holds. They are checked in the order of their arrival. */
 export class WaitingCalls {

@@ -2,9 +2,9 @@
  * A process-wide registry of the components that run user code, such as job workers. A graceful shutdown uses it to
  * drain those components, which lets running code finish, before the storage backends (engines) close.
  */
-import type { Cancel, Clock } from '../core/clock.js';
-import { shared } from '../core/copies.js';
-import { waitAtMost } from './timeout.js';
+import type { Cancel, Clock } from '../core/clock.ts';
+import { shared } from '../core/copies.ts';
+import { waitAtMost } from './timeout.ts';
 
 /** How long background work gets to finish during a graceful shutdown, in milliseconds. */
 export const DRAIN_MS = 8000;

@@ -11,14 +11,14 @@ export type {
   DatabaseTestProgram,
   PgliteHandle,
   TestSqliteHandle,
-} from '../../tools/testing/app/database/types.js';
-export { exploreFaults, type ExploreFaultsOptions, type FaultCoverage } from '../../tools/testing/app/explore.js';
-export { fake } from '../../tools/testing/app/fake.js';
-export { openTestApp } from '../../tools/testing/app/open.js';
+} from '../../tools/testing/app/database/types.ts';
+export { exploreFaults, type ExploreFaultsOptions, type FaultCoverage } from '../../tools/testing/app/explore.ts';
+export { fake } from '../../tools/testing/app/fake.ts';
+export { openTestApp } from '../../tools/testing/app/open.ts';
 export type {
   AppFaultOptions,
   TestApp,
   TestAppOptions,
   TestHost,
   TestProgram,
-} from '../../tools/testing/app/test-app.js';
+} from '../../tools/testing/app/test-app.ts';

@@ -3,8 +3,8 @@
  *
  * @module balancer/node
  */
-export { hmacSigner, type HmacSignerOptions } from '../../traffic/balancer/node.js';
-export type { TcpProxyOptions, TcpServer } from '../../traffic/tcp/node/options.js';
-export { tcpProxy, type TcpDrainOptions, type TcpProxy } from '../../traffic/tcp/node/tcp-proxy.js';
-export type { FixedServers, HttpChecks, HttpServer, ServersOptions } from '../../traffic/http/server-options.js';
-export type { ServerStatus } from '../../traffic/http/server.js';
+export { hmacSigner, type HmacSignerOptions } from '../../traffic/balancer/node.ts';
+export type { TcpProxyOptions, TcpServer } from '../../traffic/tcp/node/options.ts';
+export { tcpProxy, type TcpDrainOptions, type TcpProxy } from '../../traffic/tcp/node/tcp-proxy.ts';
+export type { FixedServers, HttpChecks, HttpServer, ServersOptions } from '../../traffic/http/server-options.ts';
+export type { ServerStatus } from '../../traffic/http/server.ts';

@@ -3,4 +3,4 @@
  *
  * @module cache/fleet
  */
-export { FleetCache, type FleetCacheOptions, type FleetCacheStatus } from '../../traffic/cache/fleet/fleet-cache.js';
+export { FleetCache, type FleetCacheOptions, type FleetCacheStatus } from '../../traffic/cache/fleet/fleet-cache.ts';

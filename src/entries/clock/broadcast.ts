@@ -3,21 +3,21 @@
  *
  * @module clock/broadcast
  */
-export { CausalBroadcast } from '../../replication/broadcast/causal-broadcast.js';
+export { CausalBroadcast } from '../../replication/broadcast/causal-broadcast.ts';
 export type {
   CausalBroadcastEvents,
   CausalBroadcastOptions,
   CausalBroadcastStatus,
-} from '../../replication/broadcast/causal-broadcast.js';
-export { CausalBroadcastMachine, create, type BroadcastOptions } from '../../replication/broadcast/machine.js';
-export { parseMessage } from '../../replication/broadcast/messages.js';
+} from '../../replication/broadcast/causal-broadcast.ts';
+export { CausalBroadcastMachine, create, type BroadcastOptions } from '../../replication/broadcast/machine.ts';
+export { parseMessage } from '../../replication/broadcast/messages.ts';
 export type {
   BroadcastMessage,
   BroadcastMissing,
   BroadcastSeen,
   BroadcastValue,
-} from '../../replication/broadcast/messages.js';
-export { initialState } from '../../replication/broadcast/state.js';
+} from '../../replication/broadcast/messages.ts';
+export { initialState } from '../../replication/broadcast/state.ts';
 export type {
   BroadcastCommand,
   BroadcastOutput,
@@ -27,5 +27,5 @@ export type {
   Gap,
   Lost,
   Resumed,
-} from '../../replication/broadcast/state.js';
-export type { Transport } from '../../base/core/transport.js';
+} from '../../replication/broadcast/state.ts';
+export type { Transport } from '../../base/core/transport.ts';

@@ -3,6 +3,6 @@
  *
  * @module config/node
  */
-export { environment, type EnvironmentOptions, type VariablesOptions } from '../../base/config/node/variables.js';
-export { file, type ConfigFormat, type FileOptions } from '../../base/config/node/file.js';
-export { flags } from '../../base/config/node/flags.js';
+export { environment, type EnvironmentOptions, type VariablesOptions } from '../../base/config/node/variables.ts';
+export { file, type ConfigFormat, type FileOptions } from '../../base/config/node/file.ts';
+export { flags } from '../../base/config/node/flags.ts';

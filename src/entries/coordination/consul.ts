@@ -3,5 +3,5 @@
  *
  * @module coordination/consul
  */
-export { connectConsul, type ConsulOptions } from '../../services/coordination/consul/connect.js';
-export type { Fetch } from '../../services/coordination/requests/fetch.js';
+export { connectConsul, type ConsulOptions } from '../../services/coordination/consul/connect.ts';
+export type { Fetch } from '../../services/coordination/requests/fetch.ts';

@@ -4,21 +4,21 @@
  *
  * @module coordination/embedded
  */
-export { storeStatus } from '../../services/coordination/embedded/access.js';
+export { storeStatus } from '../../services/coordination/embedded/access.ts';
 export {
   openStoreClient,
   type StoreClient,
   type StoreClientOptions,
-} from '../../services/coordination/embedded/client.js';
-export { openStoreReplica, openStoreReplicaOn } from '../../services/coordination/embedded/replica.js';
-export type { StoreMember, StoreReplicaOptions } from '../../services/coordination/embedded/replica.js';
-export type { StoreLimits } from '../../services/coordination/embedded/quota.js';
-export type { MemberStatus } from '../../replication/state/cluster/status.js';
-export type { StoreContents, StoreStatus } from '../../services/coordination/embedded/service.js';
-export { listAt, transact } from '../../services/coordination/embedded/transact.js';
+} from '../../services/coordination/embedded/client.ts';
+export { openStoreReplica, openStoreReplicaOn } from '../../services/coordination/embedded/replica.ts';
+export type { StoreMember, StoreReplicaOptions } from '../../services/coordination/embedded/replica.ts';
+export type { StoreLimits } from '../../services/coordination/embedded/quota.ts';
+export type { MemberStatus } from '../../replication/state/cluster/status.ts';
+export type { StoreContents, StoreStatus } from '../../services/coordination/embedded/service.ts';
+export { listAt, transact } from '../../services/coordination/embedded/transact.ts';
 export type {
   StoreCondition,
   StoreStep,
   StoreTransaction,
   TransactionOutcome,
-} from '../../services/coordination/embedded/transact.js';
+} from '../../services/coordination/embedded/transact.ts';

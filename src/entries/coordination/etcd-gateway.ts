@@ -4,5 +4,5 @@
  *
  * @module coordination/etcd-gateway
  */
-export { etcdGateway, type GatewayHandler } from '../../services/coordination/etcd-gateway/gateway.js';
-export type { GatewayOptions } from '../../services/coordination/etcd-gateway/request-guard.js';
+export { etcdGateway, type GatewayHandler } from '../../services/coordination/etcd-gateway/gateway.ts';
+export type { GatewayOptions } from '../../services/coordination/etcd-gateway/request-guard.ts';

@@ -8,4 +8,4 @@ export {
   openEtcdServer,
   type EtcdServer,
   type EtcdServerOptions,
-} from '../../services/coordination/etcd-server/server.js';
+} from '../../services/coordination/etcd-server/server.ts';

@@ -3,5 +3,5 @@
  *
  * @module coordination/etcd
  */
-export { connectEtcd, type EtcdOptions } from '../../services/coordination/etcd/connect.js';
-export type { Fetch } from '../../services/coordination/requests/fetch.js';
+export { connectEtcd, type EtcdOptions } from '../../services/coordination/etcd/connect.ts';
+export type { Fetch } from '../../services/coordination/requests/fetch.ts';

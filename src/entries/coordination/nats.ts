@@ -3,4 +3,4 @@
  *
  * @module coordination/nats
  */
-export { connectNats, type NatsOptions } from '../../services/coordination/nats/connect.js';
+export { connectNats, type NatsOptions } from '../../services/coordination/nats/connect.ts';

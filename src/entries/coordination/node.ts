@@ -4,6 +4,6 @@
  *
  * @module coordination/node
  */
-export { connectStore, openStore } from '../../services/coordination/node/member.js';
-export type { ConnectedStore, ConnectStoreOptions, OpenStoreOptions } from '../../services/coordination/node/member.js';
-export { stopOnSignals } from '../../base/waiting/shutdown.js';
+export { connectStore, openStore } from '../../services/coordination/node/member.ts';
+export type { ConnectedStore, ConnectStoreOptions, OpenStoreOptions } from '../../services/coordination/node/member.ts';
+export { stopOnSignals } from '../../base/waiting/shutdown.ts';

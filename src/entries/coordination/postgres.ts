@@ -3,5 +3,5 @@
  *
  * @module coordination/postgres
  */
-export { connectPostgres, type PostgresOptions } from '../../services/coordination/postgres/connect.js';
-export type { PostgresQuery, PostgresRow, PostgresValue } from '../../services/coordination/postgres/statements.js';
+export { connectPostgres, type PostgresOptions } from '../../services/coordination/postgres/connect.ts';
+export type { PostgresQuery, PostgresRow, PostgresValue } from '../../services/coordination/postgres/statements.ts';

@@ -3,4 +3,4 @@
  *
  * @module coordination/redis
  */
-export { connectRedis, type RedisOptions } from '../../services/coordination/redis/connect.js';
+export { connectRedis, type RedisOptions } from '../../services/coordination/redis/connect.ts';

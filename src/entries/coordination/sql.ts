@@ -3,4 +3,4 @@
  *
  * @module coordination/sql
  */
-export { sqlStore, type SqlStore, type SqlStoreOptions } from '../../services/coordination/sql/sql-store.js';
+export { sqlStore, type SqlStore, type SqlStoreOptions } from '../../services/coordination/sql/sql-store.ts';

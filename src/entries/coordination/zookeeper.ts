@@ -3,4 +3,4 @@
  *
  * @module coordination/zookeeper
  */
-export { connectZooKeeper, type ZooKeeperOptions } from '../../services/coordination/zookeeper/connect.js';
+export { connectZooKeeper, type ZooKeeperOptions } from '../../services/coordination/zookeeper/connect.ts';

@@ -14,33 +14,33 @@ export type {
   PeerSuspected,
   PeerTrusted,
   SuspicionReason,
-} from '../../traffic/detector/heartbeats/commands.js';
-export { Heartbeats } from '../../traffic/detector/heartbeats/heartbeats.js';
+} from '../../traffic/detector/heartbeats/commands.ts';
+export { Heartbeats } from '../../traffic/detector/heartbeats/heartbeats.ts';
 export type {
   HeartbeatsEvents,
   HeartbeatsLogger,
   HeartbeatsOptions,
   HeartbeatsStatus,
-} from '../../traffic/detector/heartbeats/heartbeats.js';
-export { create, HeartbeatMachine } from '../../traffic/detector/heartbeats/machine.js';
+} from '../../traffic/detector/heartbeats/heartbeats.ts';
+export { create, HeartbeatMachine } from '../../traffic/detector/heartbeats/machine.ts';
 export {
   MAX_METADATA_CHARACTERS,
   MAX_METADATA_ENTRIES,
   parseMessage,
-} from '../../traffic/detector/heartbeats/messages.js';
+} from '../../traffic/detector/heartbeats/messages.ts';
 export type {
   Heartbeat,
   HeartbeatMessage,
   HeartbeatMetadata,
   Stopping,
-} from '../../traffic/detector/heartbeats/messages.js';
-export type { HeartbeatOptions } from '../../traffic/detector/heartbeats/options.js';
-export { initialState } from '../../traffic/detector/heartbeats/state.js';
+} from '../../traffic/detector/heartbeats/messages.ts';
+export type { HeartbeatOptions } from '../../traffic/detector/heartbeats/options.ts';
+export { initialState } from '../../traffic/detector/heartbeats/state.ts';
 export type {
   HeartbeatCounters,
   HeartbeatState,
   PeerCondition,
   PeerState,
   RetiredRun,
-} from '../../traffic/detector/heartbeats/state.js';
-export type { HeartbeatPeer } from '../../traffic/detector/heartbeats/peer.js';
+} from '../../traffic/detector/heartbeats/state.ts';
+export type { HeartbeatPeer } from '../../traffic/detector/heartbeats/peer.ts';

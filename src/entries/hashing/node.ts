@@ -4,4 +4,4 @@
  *
  * @module hashing/node
  */
-export { md5, ketamaRing } from '../../base/hashing/node.js';
+export { md5, ketamaRing } from '../../base/hashing/node.ts';

@@ -4,16 +4,16 @@
  *
  * @module hashing/sharding
  */
-export { ShardMap, type HashShardMapOptions, type Shard } from '../../base/hashing/sharding/shard-map.js';
-export type { KeyRange } from '../../base/hashing/sharding/partition.js';
-export type { HashShardMapJson, RangeShardMapJson, ShardMapJson } from '../../base/hashing/sharding/shard-map-json.js';
-export { checkEpoch, EpochMismatchError, newerMap } from '../../base/hashing/sharding/epoch.js';
-export type { Move } from '../../base/hashing/sharding/move.js';
+export { ShardMap, type HashShardMapOptions, type Shard } from '../../base/hashing/sharding/shard-map.ts';
+export type { KeyRange } from '../../base/hashing/sharding/partition.ts';
+export type { HashShardMapJson, RangeShardMapJson, ShardMapJson } from '../../base/hashing/sharding/shard-map-json.ts';
+export { checkEpoch, EpochMismatchError, newerMap } from '../../base/hashing/sharding/epoch.ts';
+export type { Move } from '../../base/hashing/sharding/move.ts';
 export {
   planMoves,
   rebalance,
   type PlanMovesOptions,
   type RebalanceOptions,
-} from '../../base/hashing/sharding/rebalance.js';
-export { Rebalancer } from '../../base/hashing/sharding/rebalancer.js';
-export type { MoveStep, RebalancerOptions, RebalancerStatus } from '../../base/hashing/sharding/rebalancer.js';
+} from '../../base/hashing/sharding/rebalance.ts';
+export { Rebalancer } from '../../base/hashing/sharding/rebalancer.ts';
+export type { MoveStep, RebalancerOptions, RebalancerStatus } from '../../base/hashing/sharding/rebalancer.ts';

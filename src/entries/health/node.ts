@@ -4,10 +4,10 @@
  *
  * @module health/node
  */
-export { dnsEndpoints, DnsError } from '../../traffic/health/node/dns-endpoints.js';
-export type { DnsEndpoints, DnsEndpointsOptions } from '../../traffic/health/node/dns-endpoints.js';
-export type { AddressRecord, DnsResolver } from '../../traffic/health/node/dns-records.js';
-export { HealthCheckError, tcpCheck, type TcpCheckOptions } from '../../traffic/health/node/checks.js';
-export type { HostPort } from '../../base/core/address.js';
-export { httpCheck, type HttpCheckOptions, type HttpExpectation } from '../../traffic/health/node/http-check.js';
-export { stopOnSignals, type StopOnSignalsOptions } from '../../base/waiting/shutdown.js';
+export { dnsEndpoints, DnsError } from '../../traffic/health/node/dns-endpoints.ts';
+export type { DnsEndpoints, DnsEndpointsOptions } from '../../traffic/health/node/dns-endpoints.ts';
+export type { AddressRecord, DnsResolver } from '../../traffic/health/node/dns-records.ts';
+export { HealthCheckError, tcpCheck, type TcpCheckOptions } from '../../traffic/health/node/checks.ts';
+export type { HostPort } from '../../base/core/address.ts';
+export { httpCheck, type HttpCheckOptions, type HttpExpectation } from '../../traffic/health/node/http-check.ts';
+export { stopOnSignals, type StopOnSignalsOptions } from '../../base/waiting/shutdown.ts';

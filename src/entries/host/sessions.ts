@@ -4,23 +4,23 @@
  *
  * @module host/sessions
  */
-export { QuorateError } from '../../base/core/errors.js';
-export type { NodeId } from '../../base/core/node-id.js';
-export type { ReplicatedLog } from '../../replication/log/replicated-log.js';
-export { resultOf, SessionExpiredError } from '../../replication/sessions/answer.js';
-export type { SessionAnswer, SessionRefusal } from '../../replication/sessions/answer.js';
-export { isWorthRepeating, type Proposer, type RepeatOptions } from '../../replication/sessions/retrying-call.js';
-export { inBatches } from '../../replication/sessions/compat.js';
-export type { InBatchesOptions } from '../../replication/sessions/compat.js';
-export { LeaderRoute, serveClients, type AskOptions } from '../../replication/sessions/leader-route.js';
-export type { LeaderRouteOptions } from '../../replication/sessions/route-options.js';
-export type { SessionLimits } from '../../replication/sessions/limits.js';
-export { openSession, type Session, type SessionStatus } from '../../replication/sessions/session.js';
-export { plainCommand, sessionLimits, sessionRules } from '../../replication/sessions/session-command.js';
-export type { SessionOptions } from '../../replication/sessions/session-options.js';
-export { withSessions } from '../../replication/sessions/with-sessions.js';
+export { QuorateError } from '../../base/core/errors.ts';
+export type { NodeId } from '../../base/core/node-id.ts';
+export type { ReplicatedLog } from '../../replication/log/replicated-log.ts';
+export { resultOf, SessionExpiredError } from '../../replication/sessions/answer.ts';
+export type { SessionAnswer, SessionRefusal } from '../../replication/sessions/answer.ts';
+export { isWorthRepeating, type Proposer, type RepeatOptions } from '../../replication/sessions/retrying-call.ts';
+export { inBatches } from '../../replication/sessions/compat.ts';
+export type { InBatchesOptions } from '../../replication/sessions/compat.ts';
+export { LeaderRoute, serveClients, type AskOptions } from '../../replication/sessions/leader-route.ts';
+export type { LeaderRouteOptions } from '../../replication/sessions/route-options.ts';
+export type { SessionLimits } from '../../replication/sessions/limits.ts';
+export { openSession, type Session, type SessionStatus } from '../../replication/sessions/session.ts';
+export { plainCommand, sessionLimits, sessionRules } from '../../replication/sessions/session-command.ts';
+export type { SessionOptions } from '../../replication/sessions/session-options.ts';
+export { withSessions } from '../../replication/sessions/with-sessions.ts';
 export type {
   SessionMachine,
   SessionMachineStatus,
   WithSessionsOptions,
-} from '../../replication/sessions/with-sessions.js';
+} from '../../replication/sessions/with-sessions.ts';

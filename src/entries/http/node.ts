@@ -4,13 +4,13 @@
  *
  * @module http/node
  */
-export { reverseProxy } from '../../traffic/http/node/reverse-proxy.js';
-export type { ReverseProxy, RunningReverseProxy } from '../../traffic/http/node/reverse-proxy.js';
-export type { ReverseProxyOptions, StickyCookie } from '../../traffic/http/node/proxy-options.js';
-export type { StickyOptions } from '../../traffic/http/sticky.js';
-export type { HeaderChanges } from '../../traffic/http/node/fields.js';
-export type { ErrorPage, ProxyFailure } from '../../traffic/http/node/error-page.js';
-export { fetchListener, type FetchHandler } from '../../traffic/http/node/fetch-listener.js';
-export { GracefulServer } from '../../traffic/http/node/graceful-server.js';
-export type { GracefulServerOptions, GracefulServerStatus } from '../../traffic/http/node/graceful-server.js';
-export { stopOnSignals, type StopOnSignalsOptions } from '../../base/waiting/shutdown.js';
+export { reverseProxy } from '../../traffic/http/node/reverse-proxy.ts';
+export type { ReverseProxy, RunningReverseProxy } from '../../traffic/http/node/reverse-proxy.ts';
+export type { ReverseProxyOptions, StickyCookie } from '../../traffic/http/node/proxy-options.ts';
+export type { StickyOptions } from '../../traffic/http/sticky.ts';
+export type { HeaderChanges } from '../../traffic/http/node/fields.ts';
+export type { ErrorPage, ProxyFailure } from '../../traffic/http/node/error-page.ts';
+export { fetchListener, type FetchHandler } from '../../traffic/http/node/fetch-listener.ts';
+export { GracefulServer } from '../../traffic/http/node/graceful-server.ts';
+export type { GracefulServerOptions, GracefulServerStatus } from '../../traffic/http/node/graceful-server.ts';
+export { stopOnSignals, type StopOnSignalsOptions } from '../../base/waiting/shutdown.ts';

@@ -4,4 +4,4 @@
  *
  * @module id/node
  */
-export { localGpid, type LocalGpidOptions } from '../../base/id/node.js';
+export { localGpid, type LocalGpidOptions } from '../../base/id/node.ts';

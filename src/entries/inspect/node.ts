@@ -3,6 +3,6 @@
  *
  * @module inspect/node
  */
-export { openInspection, type OpenInspection, type OpenInspectionOptions } from '../../tools/inspect/node/open.js';
-export { inspectionListener } from '../../tools/inspect/node/listener.js';
-export { disksPart, processPart } from '../../tools/inspect/node/parts.js';
+export { openInspection, type OpenInspection, type OpenInspectionOptions } from '../../tools/inspect/node/open.ts';
+export { inspectionListener } from '../../tools/inspect/node/listener.ts';
+export { disksPart, processPart } from '../../tools/inspect/node/parts.ts';

@@ -4,12 +4,12 @@
  *
  * @module jobs/embedded
  */
-export { memoryJobs } from '../../services/jobs/embedded/memory.js';
-export { openJobsClient, openJobsReplica } from '../../services/jobs/embedded/replica.js';
+export { memoryJobs } from '../../services/jobs/embedded/memory.ts';
+export { openJobsClient, openJobsReplica } from '../../services/jobs/embedded/replica.ts';
 export type {
   ClientJobs,
   JobsClientOptions,
   JobsReplicaOptions,
   MemberJobs,
-} from '../../services/jobs/embedded/replica.js';
-export type { JobsLimits } from '../../services/jobs/embedded/state.js';
+} from '../../services/jobs/embedded/replica.ts';
+export type { JobsLimits } from '../../services/jobs/embedded/state.ts';

@@ -4,6 +4,6 @@
  *
  * @module jobs/node
  */
-export { connectJobs, openJobs } from '../../services/jobs/node/member.js';
-export type { ConnectJobsOptions, OpenJobsOptions } from '../../services/jobs/node/member.js';
-export { stopOnSignals } from '../../base/waiting/shutdown.js';
+export { connectJobs, openJobs } from '../../services/jobs/node/member.ts';
+export type { ConnectJobsOptions, OpenJobsOptions } from '../../services/jobs/node/member.ts';
+export { stopOnSignals } from '../../base/waiting/shutdown.ts';

@@ -3,4 +3,4 @@
  *
  * @module jobs/redis
  */
-export { connectRedisJobs, type RedisJobsOptions } from '../../services/jobs/redis/connect.js';
+export { connectRedisJobs, type RedisJobsOptions } from '../../services/jobs/redis/connect.ts';

@@ -3,5 +3,5 @@
  *
  * @module jobs/sql
  */
-export { sqlJobs, type SqlJobs, type SqlJobsOptions } from '../../services/jobs/sql/sql-jobs.js';
-export { connectPostgresJobs, type PostgresJobsOptions } from '../../services/jobs/sql/connect.js';
+export { sqlJobs, type SqlJobs, type SqlJobsOptions } from '../../services/jobs/sql/sql-jobs.ts';
+export { connectPostgresJobs, type PostgresJobsOptions } from '../../services/jobs/sql/connect.ts';

@@ -3,6 +3,6 @@
  *
  * @module membership/node
  */
-export { openMembership, type OpenMembershipOptions } from '../../replication/membership/node/open.js';
-export type { GroupMember, ReadyOptions } from '../../replication/membership/node/group-member.js';
-export type { KeyRotation } from '../../replication/membership/node/rotate-key.js';
+export { openMembership, type OpenMembershipOptions } from '../../replication/membership/node/open.ts';
+export type { GroupMember, ReadyOptions } from '../../replication/membership/node/group-member.ts';
+export type { KeyRotation } from '../../replication/membership/node/rotate-key.ts';

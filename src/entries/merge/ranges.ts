@@ -3,7 +3,7 @@
  *
  * @module merge/ranges
  */
-export { answerComparison, beginComparison } from '../../replication/merge/ranges/compare.js';
-export type { ComparisonAnswer, ComparisonOptions } from '../../replication/merge/ranges/compare.js';
-export type { RangeHash, RangeEntry, RangeSum } from '../../replication/merge/ranges/page.js';
-export { RangeSet, type RangePart } from '../../replication/merge/ranges/range-set.js';
+export { answerComparison, beginComparison } from '../../replication/merge/ranges/compare.ts';
+export type { ComparisonAnswer, ComparisonOptions } from '../../replication/merge/ranges/compare.ts';
+export type { RangeHash, RangeEntry, RangeSum } from '../../replication/merge/ranges/page.ts';
+export { RangeSet, type RangePart } from '../../replication/merge/ranges/range-set.ts';

@@ -3,8 +3,8 @@
  *
  * @module merge/replica
  */
-export { MergeReplica, openMergeReplica } from '../../replication/merge/replica/replica.js';
-export type { MergeReplicaEvents } from '../../replication/merge/replica/replica.js';
-export type { MergeReplicaStatus } from '../../replication/merge/replica/status.js';
-export type { MergePeers, MergeReplicaOptions } from '../../replication/merge/replica/options.js';
-export type { MergeChange } from '../../replication/merge/replica/changed-keys.js';
+export { MergeReplica, openMergeReplica } from '../../replication/merge/replica/replica.ts';
+export type { MergeReplicaEvents } from '../../replication/merge/replica/replica.ts';
+export type { MergeReplicaStatus } from '../../replication/merge/replica/status.ts';
+export type { MergePeers, MergeReplicaOptions } from '../../replication/merge/replica/options.ts';
+export type { MergeChange } from '../../replication/merge/replica/changed-keys.ts';

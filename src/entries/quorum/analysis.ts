@@ -4,20 +4,20 @@
  *
  * @module quorum/analysis
  */
-export { failureProbability, resilience } from '../../base/quorum/analysis/availability.js';
-export { minimalQuorums, type MinimalQuorumsOptions } from '../../base/quorum/analysis/minimal-quorums.js';
-export { quorumLatencyMs, type MemberFigures, type MembersFigures } from '../../base/quorum/analysis/members.js';
-export { Strategy } from '../../base/quorum/analysis/strategy.js';
+export { failureProbability, resilience } from '../../base/quorum/analysis/availability.ts';
+export { minimalQuorums, type MinimalQuorumsOptions } from '../../base/quorum/analysis/minimal-quorums.ts';
+export { quorumLatencyMs, type MemberFigures, type MembersFigures } from '../../base/quorum/analysis/members.ts';
+export { Strategy } from '../../base/quorum/analysis/strategy.ts';
 export type {
   PickedQuorum,
   ReadFraction,
   StrategyOptions,
   WeightedQuorums,
-} from '../../base/quorum/analysis/strategy.js';
-export { uniformStrategy, type UniformStrategyOptions } from '../../base/quorum/analysis/uniform-strategy.js';
-export { capacity, load, optimalStrategy } from '../../base/quorum/analysis/optimal-strategy.js';
-export type { OptimalStrategyOptions, StrategyLimits } from '../../base/quorum/analysis/optimal-strategy.js';
-export { NoStrategyError, type Measure } from '../../base/quorum/analysis/no-strategy.js';
+} from '../../base/quorum/analysis/strategy.ts';
+export { uniformStrategy, type UniformStrategyOptions } from '../../base/quorum/analysis/uniform-strategy.ts';
+export { capacity, load, optimalStrategy } from '../../base/quorum/analysis/optimal-strategy.ts';
+export type { OptimalStrategyOptions, StrategyLimits } from '../../base/quorum/analysis/optimal-strategy.ts';
+export { NoStrategyError, type Measure } from '../../base/quorum/analysis/no-strategy.ts';
 export {
   exponential,
   linkedInDisk,
@@ -27,11 +27,11 @@ export {
   sampleStaleness,
   staleProbability,
   yammer,
-} from '../../base/quorum/analysis/staleness.js';
+} from '../../base/quorum/analysis/staleness.ts';
 export type {
   Distribution,
   MessageDelays,
   PartialQuorums,
   Staleness,
   StalenessOptions,
-} from '../../base/quorum/analysis/staleness.js';
+} from '../../base/quorum/analysis/staleness.ts';

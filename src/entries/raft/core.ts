@@ -4,17 +4,17 @@
  *
  * @module raft/core
  */
-export type { AskedRead, PendingRead, ReadingState, SentRound } from '../../replication/consensus/reading.js';
-export type { Identities } from '../../replication/consensus/admission.js';
-export type { LogMachineState } from '../../replication/consensus/state.js';
-export { parseMessage } from '../../replication/raft/parse.js';
+export type { AskedRead, PendingRead, ReadingState, SentRound } from '../../replication/consensus/reading.ts';
+export type { Identities } from '../../replication/consensus/admission.ts';
+export type { LogMachineState } from '../../replication/consensus/state.ts';
+export { parseMessage } from '../../replication/raft/parse.ts';
 export type {
   LeaderLogCommand,
   LeaderLogOutput,
   ProposalOrder,
   Refusal,
-} from '../../replication/consensus/leader-log/commands.js';
-export { configurationOf } from '../../replication/consensus/leader-log/configuration.js';
+} from '../../replication/consensus/leader-log/commands.ts';
+export { configurationOf } from '../../replication/consensus/leader-log/configuration.ts';
 export type {
   CommandEntry,
   Configuration,
@@ -25,15 +25,15 @@ export type {
   LeaderLogRecord,
   Introduced,
   NoopEntry,
-} from '../../replication/consensus/leader-log/entry.js';
-export type { LogState, TermStart } from '../../replication/consensus/leader-log/log.js';
+} from '../../replication/consensus/leader-log/entry.ts';
+export type { LogState, TermStart } from '../../replication/consensus/leader-log/log.ts';
 export {
   create,
   RaftMachine,
   type RaftCommand,
   type RaftOutput,
   type RaftRecord,
-} from '../../replication/raft/machine.js';
+} from '../../replication/raft/machine.ts';
 export type {
   AppendAccepted,
   AppendEntries,
@@ -48,9 +48,9 @@ export type {
   ReadIndexReply,
   Removed,
   TimeoutNow,
-} from '../../replication/consensus/leader-log/messages.js';
-export type { RaftOptions } from '../../replication/raft/options.js';
-export { replay, replaySnapshot } from '../../replication/consensus/leader-log/state.js';
+} from '../../replication/consensus/leader-log/messages.ts';
+export type { RaftOptions } from '../../replication/raft/options.ts';
+export { replay, replaySnapshot } from '../../replication/consensus/leader-log/state.ts';
 export type {
   CatchUp,
   ConfigurationAt,
@@ -63,13 +63,13 @@ export type {
   SnapshotHeader,
   Timers,
   UnstoredEntries,
-} from '../../replication/consensus/leader-log/state.js';
-export type { LeaderLogOptions } from '../../replication/consensus/leader-log/options.js';
+} from '../../replication/consensus/leader-log/state.ts';
+export type { LeaderLogOptions } from '../../replication/consensus/leader-log/options.ts';
 export type {
   PreVote,
   PreVoteReply,
   RaftMessage,
   RequestVote,
   RequestVoteReply,
-} from '../../replication/raft/messages.js';
-export { initialState, type RaftState, type Role } from '../../replication/raft/state.js';
+} from '../../replication/raft/messages.ts';
+export { initialState, type RaftState, type Role } from '../../replication/raft/state.ts';

@@ -3,9 +3,9 @@
  *
  * @module rpc/http
  */
-export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.js';
-export { RequestError } from '../../io/requests/request.js';
-export { httpClient, type HttpClient, type HttpClientOptions } from '../../traffic/rpc/http/client.js';
-export { groupByContent, type ContentRule } from '../../traffic/rpc/http/group-by-content.js';
-export { httpHandler, type HttpHandlerOptions } from '../../traffic/rpc/http/handler.js';
-export { openApiOf, type OpenApiDocument, type OpenApiOptions } from '../../traffic/rpc/http/open-api/document.js';
+export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
+export { RequestError } from '../../io/requests/request.ts';
+export { httpClient, type HttpClient, type HttpClientOptions } from '../../traffic/rpc/http/client.ts';
+export { groupByContent, type ContentRule } from '../../traffic/rpc/http/group-by-content.ts';
+export { httpHandler, type HttpHandlerOptions } from '../../traffic/rpc/http/handler.ts';
+export { openApiOf, type OpenApiDocument, type OpenApiOptions } from '../../traffic/rpc/http/open-api/document.ts';

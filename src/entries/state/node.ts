@@ -3,9 +3,9 @@
  *
  * @module state/node
  */
-export type { BackupCall, BackUpOptions } from '../../replication/state/node/backup.js';
-export { connect, type ConnectedClient, type ConnectOptions } from '../../replication/state/node/connect.js';
-export { openMember, openMemberOn } from '../../replication/state/node/member.js';
-export type { Member, MemberOn, MemberOptions } from '../../replication/state/node/member.js';
-export type { InStatefulSet, StatefulSetOptions } from '../../replication/state/node/stateful-set.js';
-export { stopOnSignals } from '../../base/waiting/shutdown.js';
+export type { BackupCall, BackUpOptions } from '../../replication/state/node/backup.ts';
+export { connect, type ConnectedClient, type ConnectOptions } from '../../replication/state/node/connect.ts';
+export { openMember, openMemberOn } from '../../replication/state/node/member.ts';
+export type { Member, MemberOn, MemberOptions } from '../../replication/state/node/member.ts';
+export type { InStatefulSet, StatefulSetOptions } from '../../replication/state/node/stateful-set.ts';
+export { stopOnSignals } from '../../base/waiting/shutdown.ts';

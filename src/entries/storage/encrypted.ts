@@ -3,7 +3,7 @@
  *
  * @module storage/encrypted
  */
-export { decryptReplay } from '../../io/storage/encrypted/decrypt.js';
-export { EncryptedJournal } from '../../io/storage/encrypted/encrypted-journal.js';
-export { readKeyFile } from '../../io/storage/encrypted/key-file.js';
-export { keyId, type EncryptionOptions } from '../../io/storage/encrypted/keyring.js';
+export { decryptReplay } from '../../io/storage/encrypted/decrypt.ts';
+export { EncryptedJournal } from '../../io/storage/encrypted/encrypted-journal.ts';
+export { readKeyFile } from '../../io/storage/encrypted/key-file.ts';
+export { keyId, type EncryptionOptions } from '../../io/storage/encrypted/keyring.ts';

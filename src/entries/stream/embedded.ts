@@ -3,12 +3,12 @@
  *
  * @module stream/embedded
  */
-export { memorySegmentFiles, type SegmentFiles } from '../../services/stream/embedded/files.js';
-export { openStreamsClient, openStreamsReplica } from '../../services/stream/embedded/replica.js';
+export { memorySegmentFiles, type SegmentFiles } from '../../services/stream/embedded/files.ts';
+export { openStreamsClient, openStreamsReplica } from '../../services/stream/embedded/replica.ts';
 export type {
   ClientStreams,
   MemberStreams,
   StreamsClientOptions,
   StreamsLimits,
   StreamsReplicaOptions,
-} from '../../services/stream/embedded/replica.js';
+} from '../../services/stream/embedded/replica.ts';

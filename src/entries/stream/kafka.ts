@@ -3,7 +3,7 @@
  *
  * @module stream/kafka
  */
-export { kafkaStreams, type KafkaStreamsOptions } from '../../services/stream/kafka/engine.js';
+export { kafkaStreams, type KafkaStreamsOptions } from '../../services/stream/kafka/engine.ts';
 export type {
   KafkaAdmin,
   KafkaClient,
@@ -11,4 +11,4 @@ export type {
   KafkaConsumer,
   KafkaMessage,
   KafkaProducer,
-} from '../../services/stream/kafka/client.js';
+} from '../../services/stream/kafka/client.ts';

@@ -3,4 +3,4 @@
  *
  * @module stream/nats
  */
-export { connectNatsStreams, type NatsStreamsOptions } from '../../services/stream/nats/connect.js';
+export { connectNatsStreams, type NatsStreamsOptions } from '../../services/stream/nats/connect.ts';

@@ -4,6 +4,6 @@
  *
  * @module stream/node
  */
-export { connectStreams, openStreams } from '../../services/stream/node/member.js';
-export type { ConnectStreamsOptions, OpenStreamsOptions } from '../../services/stream/node/member.js';
-export { stopOnSignals } from '../../base/waiting/shutdown.js';
+export { connectStreams, openStreams } from '../../services/stream/node/member.ts';
+export type { ConnectStreamsOptions, OpenStreamsOptions } from '../../services/stream/node/member.ts';
+export { stopOnSignals } from '../../base/waiting/shutdown.ts';

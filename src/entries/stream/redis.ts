@@ -3,4 +3,4 @@
  *
  * @module stream/redis
  */
-export { connectRedisStreams, type RedisStreamsOptions } from '../../services/stream/redis/connect.js';
+export { connectRedisStreams, type RedisStreamsOptions } from '../../services/stream/redis/connect.ts';

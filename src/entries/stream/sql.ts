@@ -3,5 +3,5 @@
  *
  * @module stream/sql
  */
-export { sqlStreams, type SqlStreams, type SqlStreamsOptions } from '../../services/stream/sql/sql-streams.js';
-export { connectPostgresStreams, type PostgresStreamsOptions } from '../../services/stream/sql/connect.js';
+export { sqlStreams, type SqlStreams, type SqlStreamsOptions } from '../../services/stream/sql/sql-streams.ts';
+export { connectPostgresStreams, type PostgresStreamsOptions } from '../../services/stream/sql/connect.ts';

@@ -14,43 +14,43 @@ export type {
   CommitStatus,
   HeuristicReport,
   WaitingTransaction,
-} from '../../services/transaction/commit/protocol.js';
-export { DecisionTable, replicatedDecisions } from '../../services/transaction/commit/replicated-decisions.js';
-export type { DecisionAnswer } from '../../services/transaction/commit/replicated-decisions.js';
+} from '../../services/transaction/commit/protocol.ts';
+export { DecisionTable, replicatedDecisions } from '../../services/transaction/commit/replicated-decisions.ts';
+export type { DecisionAnswer } from '../../services/transaction/commit/replicated-decisions.ts';
 export {
   CommitNode,
   type CommitCallOptions,
   type CommitNodeEvents,
   type CommitNodeStatus,
-} from '../../services/transaction/commit/node.js';
-export type { CommitNodeOptions } from '../../services/transaction/commit/node-options.js';
-export { CommitOperator } from '../../services/transaction/commit/operator.js';
-export type { CommitNodeReport, CommitOperatorOptions } from '../../services/transaction/commit/operator.js';
+} from '../../services/transaction/commit/node.ts';
+export type { CommitNodeOptions } from '../../services/transaction/commit/node-options.ts';
+export { CommitOperator } from '../../services/transaction/commit/operator.ts';
+export type { CommitNodeReport, CommitOperatorOptions } from '../../services/transaction/commit/operator.ts';
 export type {
   CommitDecision,
   Ending,
   HeuristicOutcome,
   Participant,
   Vote,
-} from '../../services/transaction/commit/participant.js';
-export type { StuckTransaction } from '../../services/transaction/commit/resource.js';
-export type { Settlement } from '../../services/transaction/commit/settlements.js';
-export { twoPhaseCommit, type TwoPhaseCommit } from '../../services/transaction/commit/two-phase/protocol.js';
-export type { TwoPhaseMessage, TwoPhaseRecord } from '../../services/transaction/commit/two-phase/messages.js';
-export type { TwoPhaseOptions } from '../../services/transaction/commit/two-phase/options.js';
-export type { TwoPhaseState } from '../../services/transaction/commit/two-phase/state.js';
-export { paxosCommit } from '../../services/transaction/paxos-commit/protocol.js';
-export type { PaxosCommitOptions } from '../../services/transaction/paxos-commit/options.js';
-export type { PaxosCommitMessage, PaxosCommitRecord } from '../../services/transaction/paxos-commit/messages.js';
-export type { PaxosCommitState } from '../../services/transaction/paxos-commit/state.js';
+} from '../../services/transaction/commit/participant.ts';
+export type { StuckTransaction } from '../../services/transaction/commit/resource.ts';
+export type { Settlement } from '../../services/transaction/commit/settlements.ts';
+export { twoPhaseCommit, type TwoPhaseCommit } from '../../services/transaction/commit/two-phase/protocol.ts';
+export type { TwoPhaseMessage, TwoPhaseRecord } from '../../services/transaction/commit/two-phase/messages.ts';
+export type { TwoPhaseOptions } from '../../services/transaction/commit/two-phase/options.ts';
+export type { TwoPhaseState } from '../../services/transaction/commit/two-phase/state.ts';
+export { paxosCommit } from '../../services/transaction/paxos-commit/protocol.ts';
+export type { PaxosCommitOptions } from '../../services/transaction/paxos-commit/options.ts';
+export type { PaxosCommitMessage, PaxosCommitRecord } from '../../services/transaction/paxos-commit/messages.ts';
+export type { PaxosCommitState } from '../../services/transaction/paxos-commit/state.ts';
 export {
   threePhaseCommit,
   threePhaseCommitThatMaySplit,
-} from '../../services/transaction/commit/three-phase/protocol.js';
-export type { ThreePhaseCommit } from '../../services/transaction/commit/three-phase/protocol.js';
-export type { CommitQuorums, ThreePhaseOptions } from '../../services/transaction/commit/three-phase/options.js';
+} from '../../services/transaction/commit/three-phase/protocol.ts';
+export type { ThreePhaseCommit } from '../../services/transaction/commit/three-phase/protocol.ts';
+export type { CommitQuorums, ThreePhaseOptions } from '../../services/transaction/commit/three-phase/options.ts';
 export type {
   ThreePhaseMessage,
   ThreePhaseRecord,
   ThreePhaseState,
-} from '../../services/transaction/commit/three-phase/state.js';
+} from '../../services/transaction/commit/three-phase/state.ts';

@@ -8,8 +8,8 @@ export type {
   AmqpConnection,
   AmqpMessage,
   ConnectAmqp,
-} from '../../services/transaction/rabbitmq/amqp.js';
-export { consumeRabbitMq } from '../../services/transaction/rabbitmq/consumer.js';
+} from '../../services/transaction/rabbitmq/amqp.ts';
+export { consumeRabbitMq } from '../../services/transaction/rabbitmq/consumer.ts';
 export type {
   FailedDelivery,
   RabbitMqConsumer,
@@ -18,9 +18,9 @@ export type {
   RunningRabbitMqConsumer,
   RabbitMqHandler,
   RabbitMqMessage,
-} from '../../services/transaction/rabbitmq/consumer.js';
+} from '../../services/transaction/rabbitmq/consumer.ts';
 export {
   toRabbitMq,
   type RabbitMqTarget,
   type ToRabbitMqOptions,
-} from '../../services/transaction/rabbitmq/publisher.js';
+} from '../../services/transaction/rabbitmq/publisher.ts';

@@ -4,8 +4,8 @@
  *
  * @module transport/custom
  */
-export type { CustomTransportOptions, Destination } from '../../io/transport/custom/options.js';
-export type { CustomTransport } from '../../io/transport/custom/transport.js';
-export { createTransport } from '../../io/transport/custom.js';
-export type { Transport } from '../../base/core/transport.js';
-export { QuorateError } from '../../base/core/errors.js';
+export type { CustomTransportOptions, Destination } from '../../io/transport/custom/options.ts';
+export type { CustomTransport } from '../../io/transport/custom/transport.ts';
+export { createTransport } from '../../io/transport/custom.ts';
+export type { Transport } from '../../base/core/transport.ts';
+export { QuorateError } from '../../base/core/errors.ts';

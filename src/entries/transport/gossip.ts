@@ -5,10 +5,10 @@
  *
  * @module transport/gossip
  */
-export type { HostPort } from '../../base/core/address.js';
-export type { Keyring, KeyStatus } from '../../io/transport/gossip/keyring.js';
-export type { GossipTransportOptions } from '../../io/transport/gossip/options.js';
-export type { GossipTransport } from '../../io/transport/gossip/transport.js';
-export type { Secret } from '../../io/transport/stream/prover.js';
-export { openGossipTransport } from '../../io/transport/gossip.js';
-export type { Transport } from '../../base/core/transport.js';
+export type { HostPort } from '../../base/core/address.ts';
+export type { Keyring, KeyStatus } from '../../io/transport/gossip/keyring.ts';
+export type { GossipTransportOptions } from '../../io/transport/gossip/options.ts';
+export type { GossipTransport } from '../../io/transport/gossip/transport.ts';
+export type { Secret } from '../../io/transport/stream/prover.ts';
+export { openGossipTransport } from '../../io/transport/gossip.ts';
+export type { Transport } from '../../base/core/transport.ts';

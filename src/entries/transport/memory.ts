@@ -3,5 +3,5 @@
  *
  * @module transport/memory
  */
-export { MemoryNetwork, type MemoryNetworkOptions, type MemoryTransportOptions } from '../../io/transport/memory.js';
-export type { Transport } from '../../base/core/transport.js';
+export { MemoryNetwork, type MemoryNetworkOptions, type MemoryTransportOptions } from '../../io/transport/memory.ts';
+export type { Transport } from '../../base/core/transport.ts';

@@ -5,13 +5,13 @@
  *
  * @module transport/tcp
  */
-export type { StreamTransport } from '../../io/transport/stream/node.js';
-export type { StreamTransportOptions } from '../../io/transport/stream/options.js';
-export type { Secret } from '../../io/transport/stream/prover.js';
-export { ConnectionRefusedError, type RefusalReason } from '../../io/transport/stream/refusal.js';
-export type { HostPort } from '../../base/core/address.js';
-export type { TcpTransportOptions } from '../../io/transport/tcp/options.js';
-export type { SecureTransport } from '../../io/transport/tcp/secure-node.js';
-export type { Pem, TlsOptions } from '../../io/transport/tcp/tls-options.js';
-export { openTcpTransport, type TcpTransport } from '../../io/transport/tcp.js';
-export type { Transport } from '../../base/core/transport.js';
+export type { StreamTransport } from '../../io/transport/stream/node.ts';
+export type { StreamTransportOptions } from '../../io/transport/stream/options.ts';
+export type { Secret } from '../../io/transport/stream/prover.ts';
+export { ConnectionRefusedError, type RefusalReason } from '../../io/transport/stream/refusal.ts';
+export type { HostPort } from '../../base/core/address.ts';
+export type { TcpTransportOptions } from '../../io/transport/tcp/options.ts';
+export type { SecureTransport } from '../../io/transport/tcp/secure-node.ts';
+export type { Pem, TlsOptions } from '../../io/transport/tcp/tls-options.ts';
+export { openTcpTransport, type TcpTransport } from '../../io/transport/tcp.ts';
+export type { Transport } from '../../base/core/transport.ts';

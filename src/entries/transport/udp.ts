@@ -5,8 +5,8 @@
  *
  * @module transport/udp
  */
-export type { HostPort } from '../../base/core/address.js';
-export type { UdpTransportOptions } from '../../io/transport/udp/options.js';
-export type { DatagramRefusal, UdpTransport } from '../../io/transport/udp/transport.js';
-export { openUdpTransport } from '../../io/transport/udp.js';
-export type { Transport } from '../../base/core/transport.js';
+export type { HostPort } from '../../base/core/address.ts';
+export type { UdpTransportOptions } from '../../io/transport/udp/options.ts';
+export type { DatagramRefusal, UdpTransport } from '../../io/transport/udp/transport.ts';
+export { openUdpTransport } from '../../io/transport/udp.ts';
+export type { Transport } from '../../base/core/transport.ts';

@@ -5,10 +5,10 @@
  *
  * @module transport/websocket
  */
-export type { StreamTransport } from '../../io/transport/stream/node.js';
-export type { StreamTransportOptions } from '../../io/transport/stream/options.js';
-export type { Secret } from '../../io/transport/stream/prover.js';
-export { ConnectionRefusedError, type RefusalReason } from '../../io/transport/stream/refusal.js';
-export type { PlatformWebSocket, WebSocketConstructor } from '../../io/transport/websocket/platform-stream.js';
-export { openWebSocketTransport, type WebSocketTransportOptions } from '../../io/transport/websocket.js';
-export type { Transport } from '../../base/core/transport.js';
+export type { StreamTransport } from '../../io/transport/stream/node.ts';
+export type { StreamTransportOptions } from '../../io/transport/stream/options.ts';
+export type { Secret } from '../../io/transport/stream/prover.ts';
+export { ConnectionRefusedError, type RefusalReason } from '../../io/transport/stream/refusal.ts';
+export type { PlatformWebSocket, WebSocketConstructor } from '../../io/transport/websocket/platform-stream.ts';
+export { openWebSocketTransport, type WebSocketTransportOptions } from '../../io/transport/websocket.ts';
+export type { Transport } from '../../base/core/transport.ts';

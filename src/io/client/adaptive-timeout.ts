@@ -1,4 +1,4 @@
-import type { Clock } from '../../base/core/clock.js';
+import type { Clock } from '../../base/core/clock.ts';
 
 /** How long an {@link AdaptiveTimeout} stays raised after the last slow request. */
 const RAISED_FOR_MS = 60_000;

@@ -1,9 +1,9 @@
-import { withCallerStack } from '../../base/core/caller-stack.js';
-import type { Clock } from '../../base/core/clock.js';
-import { sharedWeakSet } from '../../base/core/copies.js';
-import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
-import { asInterruption } from '../../base/core/interruption.js';
-import { deferred, watchTimeout } from '../../base/waiting/index.js';
+import { withCallerStack } from '../../base/core/caller-stack.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { sharedWeakSet } from '../../base/core/copies.ts';
+import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.ts';
+import { asInterruption } from '../../base/core/interruption.ts';
+import { deferred, watchTimeout } from '../../base/waiting/index.ts';
 
 /** Options of {@link EngineCalls}. */
 export interface EngineCallsOptions {

@@ -1,8 +1,8 @@
 /** Errors shared by the clients of all engines (storage backends, such as Redis or etcd). */
-import type { Clock } from '../../base/core/clock.js';
-import type { ErrorCode } from '../../base/core/error-table.js';
-import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
-import type { Report } from '../../base/core/report.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { ErrorCode } from '../../base/core/error-table.ts';
+import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.ts';
+import type { Report } from '../../base/core/report.ts';
 
 /**
  * Creates the `unavailable` error: the engine cannot be reached, or cannot answer.

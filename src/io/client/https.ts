@@ -1,7 +1,7 @@
 /** A minimal HTTP(S) client with a connection pool, built on `node:https` or `node:http`. */
 import type { Agent, IncomingMessage } from 'node:http';
 import type * as Https from 'node:https';
-import { isBackgroundSignal, onAbort } from '../../base/waiting/index.js';
+import { isBackgroundSignal, onAbort } from '../../base/waiting/index.ts';
 
 /**
  * How long an idle connection stays open. It is shorter than the servers' idle timeouts, so the client closes first. If

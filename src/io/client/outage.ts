@@ -1,7 +1,7 @@
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import { reasonOf } from '../../base/core/reason.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { reasonOf } from '../../base/core/reason.ts';
 
 /** Remembers why the latest request to an engine failed, for `status()`. The next answer of the engine clears it. */
 export class Outage {

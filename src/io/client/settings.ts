@@ -1,10 +1,10 @@
-import type { Clock } from '../../base/core/clock.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import { checkNumber, checkOptions } from '../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
-import { checkClock } from '../../base/core/system.js';
-import { throttleReports } from './errors.js';
-import { checkEngineTls, type EngineTls, type EngineTlsOptions } from './tls.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { checkClock } from '../../base/core/system.ts';
+import { throttleReports } from './errors.ts';
+import { checkEngineTls, type EngineTls, type EngineTlsOptions } from './tls.ts';
 
 /** The options shared by all server clients. See `ServerStoreOptions` for descriptions. */
 export interface ServerOptions extends ReportOptions {

@@ -1,7 +1,7 @@
-import { isBytes } from '../../base/core/bytes.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { normalizePem } from '../../base/core/pem.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { normalizePem } from '../../base/core/pem.ts';
 
 /**
  * TLS options for the connection to an engine's server. Certificates and keys are the contents of PEM files, as strings

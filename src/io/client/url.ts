@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
 
 /** Matches a URL whose password has an unescaped `/` or `?`. A parser would misread `user:password` as `host:port`. */
 const UNESCAPED_PASSWORD = /^[a-z]+:\/\/[^@/?[,:]*:(?!\d*[/?,])[^@/?]*[/?].*@/s;

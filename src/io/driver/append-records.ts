@@ -1,5 +1,5 @@
-import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { checkWrite } from './check-methods.js';
+import type { Journal, JournalRecord } from '../../base/core/journal.ts';
+import { checkWrite } from './check-methods.ts';
 
 /** The size limit of one append, unless a single record is larger. A slow disk writes this in under a second. */
 const MAX_APPEND_BYTES = 1024 * 1024;

@@ -1,5 +1,5 @@
-import { joinBytes } from '../../base/core/bytes.js';
-import { MalformedError } from '../../base/core/errors.js';
+import { joinBytes } from '../../base/core/bytes.ts';
+import { MalformedError } from '../../base/core/errors.ts';
 
 const LENGTH_BYTES = 4;
 

@@ -2,12 +2,12 @@
  * Connects a protocol's state machine to a transport channel, which makes it a node of a cluster. Incoming messages are
  * validated and passed to the machine, and the machine's messages are sent over the channel.
  */
-import { ClosedError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { trySend, type Channel, type DropReason } from '../../base/core/transport.js';
-import { soon } from '../../base/waiting/index.js';
-import { Driver, type DriverOptions } from './driver.js';
-import { nodeFailedError } from './node-events.js';
+import { ClosedError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { trySend, type Channel, type DropReason } from '../../base/core/transport.ts';
+import { soon } from '../../base/waiting/index.ts';
+import { Driver, type DriverOptions } from './driver.ts';
+import { nodeFailedError } from './node-events.ts';
 
 /** What a {@link ChannelDriver} needs to run a machine. */
 export interface ChannelDriverOptions<Message, Command, Output, Write, State> extends Omit<

@@ -1,8 +1,8 @@
 /**
  * Checks that the objects that a user passes to a node, such as a state machine or a journal, follow their interfaces.
  */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { isPromise } from '../../base/core/callback-results.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
 
 /**
  * Checks that a user's state machine has `apply`, and both `snapshot` and `restore` if it uses snapshots.

@@ -2,10 +2,10 @@
  * Helpers for writing and reading checkpoints. A checkpoint is a snapshot that replaces the older records of one group,
  * which is one of the logs that share a journal.
  */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { QuorateError } from '../../base/core/errors.js';
-import type { CheckpointOptions, CheckpointPiece, Journal } from '../../base/core/journal.js';
-import { checkWrite } from './check-methods.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import type { CheckpointOptions, CheckpointPiece, Journal } from '../../base/core/journal.ts';
+import { checkWrite } from './check-methods.ts';
 
 /** For each journal and group, a promise that resolves when all checkpoints started so far have ended. */
 const pendingCheckpoints = /* @__PURE__ */ sharedWeakMap<Journal, Map<string, Promise<void>>>('pendingCheckpoints');

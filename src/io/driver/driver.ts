@@ -3,7 +3,7 @@
  * resulting writes, messages and outputs. Writes are numbered, and a message or output is held until the write numbered
  * in its `after` field is durable.
  */
-import type { Cancel, Clock } from '../../base/core/clock.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
 import {
   NOTHING,
   writesTakenFrom,
@@ -12,11 +12,11 @@ import {
   type Input,
   type Machine,
   type Outgoing,
-} from '../../base/core/machine.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { inMicrotask } from '../../base/core/microtask.js';
-import { soon } from '../../base/waiting/index.js';
-import { scheduleTurn } from './shared-turn.js';
+} from '../../base/core/machine.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { inMicrotask } from '../../base/core/microtask.ts';
+import { soon } from '../../base/waiting/index.ts';
+import { scheduleTurn } from './shared-turn.ts';
 
 /** How many messages may wait for the disk: about one second of a machine's replies under heavy load. */
 const MAX_HELD_MESSAGES = 65_536;

@@ -2,12 +2,12 @@
  * Helpers for opening a node of a group (one cluster among those that share a transport and a journal): the group's
  * name, the identity that ties a journal to its member, and message size limits.
  */
-import { crc32 } from '../../base/core/crc32.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { systemSeed } from '../../base/core/system.js';
-import type { Channel } from '../../base/core/transport.js';
-import { encoder } from '../../base/core/utf8.js';
+import { crc32 } from '../../base/core/crc32.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { systemSeed } from '../../base/core/system.ts';
+import type { Channel } from '../../base/core/transport.ts';
+import { encoder } from '../../base/core/utf8.ts';
 
 const GROUP_NAME = /^[\x21-\x7e]{1,64}$/;
 

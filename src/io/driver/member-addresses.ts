@@ -2,12 +2,12 @@
  * Passes the addresses of cluster members to a transport. Several groups (clusters) can share a transport, so an
  * address is removed only when no group needs it.
  */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import type { ListedMember } from '../../base/core/members.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { PeerStatus, Transport } from '../../base/core/transport.js';
-import type { Member } from './members.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { ListedMember } from '../../base/core/members.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { PeerStatus, Transport } from '../../base/core/transport.ts';
+import type { Member } from './members.ts';
 
 /** The state shared by all groups that use one transport. */
 interface SharedState {

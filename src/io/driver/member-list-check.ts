@@ -1,7 +1,7 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { warn, type LogOptions } from '../../base/core/report.js';
-import { checksumOf } from './group.js';
-import { idsOf, type Member } from './members.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import { checksumOf } from './group.ts';
+import { idsOf, type Member } from './members.ts';
 
 /** The options of a node that a {@link MemberListCheck} reads. */
 export interface MemberListCheckOptions extends LogOptions {

@@ -1,9 +1,9 @@
 /** Validates, sorts and compares lists of cluster members. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { isList, listMembers, type FixedMembers } from '../../base/core/members.js';
-import { checkNodeId, isNodeId, type NodeId } from '../../base/core/node-id.js';
-import type { Transport } from '../../base/core/transport.js';
-import { areAddresses, dialNames } from './member-addresses.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { isList, listMembers, type FixedMembers } from '../../base/core/members.ts';
+import { checkNodeId, isNodeId, type NodeId } from '../../base/core/node-id.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { areAddresses, dialNames } from './member-addresses.ts';
 
 /** A member of a cluster and where it is reached. */
 export interface Member {

@@ -1,9 +1,9 @@
 /** Helpers for reporting the errors of a cluster node. */
-import { callListeners } from '../../base/core/call-listener.js';
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { isError } from '../../base/core/reason.js';
-import { reporter, type LogOptions } from '../../base/core/report.js';
+import { callListeners } from '../../base/core/call-listener.ts';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { isError } from '../../base/core/reason.ts';
+import { reporter, type LogOptions } from '../../base/core/report.ts';
 
 export { callListeners };
 

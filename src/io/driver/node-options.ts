@@ -1,13 +1,13 @@
-import type { Clock } from '../../base/core/clock.js';
-import type { Journal } from '../../base/core/journal.js';
-import type { FixedMembers } from '../../base/core/members.js';
-import { checkOptions } from '../../base/core/options.js';
-import { resolveLogOption, resolveOnError, type ReportOptions } from '../../base/core/report.js';
-import { checkClock } from '../../base/core/system.js';
-import type { Transport } from '../../base/core/transport.js';
-import { checkMethods } from './check-methods.js';
-import { checkGroup } from './group.js';
-import { checkMembers, type Member } from './members.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { Journal } from '../../base/core/journal.ts';
+import type { FixedMembers } from '../../base/core/members.ts';
+import { checkOptions } from '../../base/core/options.ts';
+import { resolveLogOption, resolveOnError, type ReportOptions } from '../../base/core/report.ts';
+import { checkClock } from '../../base/core/system.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { checkMethods } from './check-methods.ts';
+import { checkGroup } from './group.ts';
+import { checkMembers, type Member } from './members.ts';
 
 /** The options that the nodes of all protocols share. */
 export interface NodeOptions {

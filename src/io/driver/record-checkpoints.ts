@@ -1,10 +1,10 @@
-import { joinBytes } from '../../base/core/bytes.js';
-import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { reporter, type Report } from '../../base/core/report.js';
-import { encodeBlock } from './blocks.js';
-import { checkpoint } from './checkpoint.js';
-import { isExpectedError } from './node-events.js';
-import { replayedBytes } from './replay-group.js';
+import { joinBytes } from '../../base/core/bytes.ts';
+import type { Journal, JournalRecord } from '../../base/core/journal.ts';
+import { reporter, type Report } from '../../base/core/report.ts';
+import { encodeBlock } from './blocks.ts';
+import { checkpoint } from './checkpoint.ts';
+import { isExpectedError } from './node-events.ts';
+import { replayedBytes } from './replay-group.ts';
 
 /** The target size of a checkpoint chunk: small enough that encoding a chunk does not delay messages for long. */
 const CHUNK_BYTES = 64 * 1024;

@@ -1,6 +1,6 @@
-import { joinBytes } from '../../base/core/bytes.js';
-import { decoder, encoder } from '../../base/core/utf8.js';
-import { mix32, mixWord, wordAt } from '../../base/hashing/mix.js';
+import { joinBytes } from '../../base/core/bytes.ts';
+import { decoder, encoder } from '../../base/core/utf8.ts';
+import { mix32, mixWord, wordAt } from '../../base/hashing/mix.ts';
 
 /*
  * Finds damage in record files, which are stored next to a journal and hold the records of a stream partition. Running

@@ -1,9 +1,9 @@
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import { isSealed } from '../../base/core/sealed.js';
-import { pendingCheckpoint } from './checkpoint.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import type { Journal, JournalRecord } from '../../base/core/journal.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import { isSealed } from '../../base/core/sealed.ts';
+import { pendingCheckpoint } from './checkpoint.ts';
 
 const replayedSizes = /* @__PURE__ */ sharedWeakMap<Journal, Map<string, number>>('replayedSizes');
 

@@ -3,9 +3,9 @@
  * inputs in a step called a turn. Transports and journals flush in a microtask, so running all pending turns in one
  * callback lets the drivers share system calls.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { captureAsyncContext, systemClock } from '../../base/core/system.js';
-import { soon } from '../../base/waiting/index.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { captureAsyncContext, systemClock } from '../../base/core/system.ts';
+import { soon } from '../../base/waiting/index.ts';
 
 const dueTurns: (() => void)[] = [];
 

@@ -1,6 +1,6 @@
 /** Parses the URLs of a single Redis server, a Sentinel setup and a Redis Cluster. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkUrl, urlError } from '../client/url.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkUrl, urlError } from '../client/url.ts';
 
 /** A parsed Redis URL. */
 export interface RedisAddress {

@@ -1,7 +1,7 @@
 /** Finds the node of a Redis Cluster that holds a store's keys, and parses the cluster's redirections. */
-import { hostOf, type RedisAddress } from './address.js';
-import { withScopedSignal, type Dial } from './connection.js';
-import { allFailedError, redisError, rawMessageOf } from './errors.js';
+import { hostOf, type RedisAddress } from './address.ts';
+import { withScopedSignal, type Dial } from './connection.ts';
+import { allFailedError, redisError, rawMessageOf } from './errors.ts';
 
 /** A MOVED or ASK redirection from a cluster node. */
 export interface Redirect {

@@ -3,15 +3,15 @@
  * component that stores its data in Redis, such as a job queue's backend.
  */
 import type { Redis } from 'ioredis';
-import type { Clock } from '../../base/core/clock.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import { requireInstalled, missingPackageError } from '../../base/core/optional-package.js';
-import type { Report } from '../../base/core/report.js';
-import { onAbort, unlessAborted } from '../../base/waiting/index.js';
-import { urlError } from '../client/url.js';
-import { unavailableError } from '../client/errors.js';
-import type { ServerSettings } from '../client/settings.js';
-import { redisError } from './errors.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { requireInstalled, missingPackageError } from '../../base/core/optional-package.ts';
+import type { Report } from '../../base/core/report.ts';
+import { onAbort, unlessAborted } from '../../base/waiting/index.ts';
+import { urlError } from '../client/url.ts';
+import { unavailableError } from '../client/errors.ts';
+import type { ServerSettings } from '../client/settings.ts';
+import { redisError } from './errors.ts';
 
 /** The client of the package `ioredis`. */
 export type RedisClient = typeof Redis;

@@ -1,13 +1,13 @@
 import type { Redis } from 'ioredis';
 import { Buffer } from 'node:buffer';
-import { QuorateError } from '../../base/core/errors.js';
-import { retryTemporary } from '../../base/waiting/index.js';
-import { nullOnError } from '../client/errors.js';
-import type { RedisAddress } from './address.js';
-import { Cluster, redirectOf } from './cluster.js';
-import { Connection, createDial, Subscription, type Dial, type DialOptions, type RedisClient } from './connection.js';
-import { rawMessageOf } from './errors.js';
-import { requirePrimary, Sentinels } from './sentinels.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { retryTemporary } from '../../base/waiting/index.ts';
+import { nullOnError } from '../client/errors.ts';
+import type { RedisAddress } from './address.ts';
+import { Cluster, redirectOf } from './cluster.ts';
+import { Connection, createDial, Subscription, type Dial, type DialOptions, type RedisClient } from './connection.ts';
+import { rawMessageOf } from './errors.ts';
+import { requirePrimary, Sentinels } from './sentinels.ts';
 
 /** Options of {@link RedisConnections}. */
 export interface RedisConnectionsOptions extends DialOptions {

@@ -1,6 +1,6 @@
-import { isTemporary } from '../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
-import { reasonOf } from '../../base/core/reason.js';
+import { isTemporary } from '../../base/core/error-meaning.ts';
+import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
+import { reasonOf } from '../../base/core/reason.ts';
 
 /** Patterns of error messages, each with its code and remedy. All other errors count as temporary. */
 const ERROR_PATTERNS: readonly (readonly [RegExp, string, string])[] = [

@@ -1,15 +1,15 @@
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { pickOptions } from '../../base/core/options.js';
-import { inMicrotask } from '../../base/core/microtask.js';
-import { sleepInBackground } from '../../base/waiting/index.js';
-import { AdaptiveTimeout } from '../client/adaptive-timeout.js';
-import { EngineCalls } from '../client/engine-calls.js';
-import { checkServerOptions, type ServerSettings, type ServerOptions } from '../client/settings.js';
-import { ACCESS_KEYS, parseRedisAddress, withHashTag, type RedisAccess, type RedisAddress } from './address.js';
-import type { RedisClient } from './connection.js';
-import { RedisConnections } from './connections.js';
-import { rawMessageOf } from './errors.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { pickOptions } from '../../base/core/options.ts';
+import { inMicrotask } from '../../base/core/microtask.ts';
+import { sleepInBackground } from '../../base/waiting/index.ts';
+import { AdaptiveTimeout } from '../client/adaptive-timeout.ts';
+import { EngineCalls } from '../client/engine-calls.ts';
+import { checkServerOptions, type ServerSettings, type ServerOptions } from '../client/settings.ts';
+import { ACCESS_KEYS, parseRedisAddress, withHashTag, type RedisAccess, type RedisAddress } from './address.ts';
+import type { RedisClient } from './connection.ts';
+import { RedisConnections } from './connections.ts';
+import { rawMessageOf } from './errors.ts';
 
 /** The validated settings of a {@link ScriptClient}. */
 export interface ScriptSettings extends ServerSettings {

@@ -1,11 +1,11 @@
 import type { Redis } from 'ioredis';
-import type { Clock } from '../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import type { Report } from '../../base/core/report.js';
-import { deferred, waitAtMost } from '../../base/waiting/index.js';
-import { hostOf, type RedisAddress } from './address.js';
-import { withScopedSignal, Subscription, type Dial } from './connection.js';
-import { allFailedError, redisError } from './errors.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import type { Report } from '../../base/core/report.ts';
+import { deferred, waitAtMost } from '../../base/waiting/index.ts';
+import { hostOf, type RedisAddress } from './address.ts';
+import { withScopedSignal, Subscription, type Dial } from './connection.ts';
+import { allFailedError, redisError } from './errors.ts';
 
 /** Options of {@link Sentinels}. */
 export interface SentinelsOptions {

@@ -1,5 +1,5 @@
-import { checkOptionKeys } from '../../base/core/options.js';
-import type { WarningOwner } from '../../base/core/report.js';
+import { checkOptionKeys } from '../../base/core/options.ts';
+import type { WarningOwner } from '../../base/core/report.ts';
 
 /** Options for cancelling a single call. */
 export interface CallOptions {

@@ -1,5 +1,5 @@
 /** Lets a caller that retries keep listening for the reply to a request that has timed out or was aborted. */
-import type { NodeId } from '../../base/core/node-id.js';
+import type { NodeId } from '../../base/core/node-id.ts';
 
 /** A request that was rejected locally, but that the peer may still answer. */
 export interface LateRequest {

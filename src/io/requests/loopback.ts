@@ -1,11 +1,11 @@
 /** Delivers a node's messages to itself, which transports do not. */
-import type { Clock } from '../../base/core/clock.js';
-import { copyData } from '../../base/core/copy-data.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { captureAsyncContext } from '../../base/core/system.js';
-import { trySend, type Channel, type ChannelListener, type DropReason } from '../../base/core/transport.js';
-import { soon } from '../../base/waiting/timers.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { copyData } from '../../base/core/copy-data.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { captureAsyncContext } from '../../base/core/system.ts';
+import { trySend, type Channel, type ChannelListener, type DropReason } from '../../base/core/transport.ts';
+import { soon } from '../../base/waiting/timers.ts';
 
 /**
  * Sends a message to the channel's own node, under the codec and the size limit of the channel. Messages arrive in

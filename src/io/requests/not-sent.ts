@@ -1,6 +1,6 @@
-import { ClosedError, QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Channel, DropReason } from '../../base/core/transport.js';
+import { ClosedError, QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Channel, DropReason } from '../../base/core/transport.ts';
 
 /** The error for a request that the transport did not accept, and that therefore had no effect. */
 export function notSentError(channel: Channel, to: NodeId, reason: DropReason): QuorateError {

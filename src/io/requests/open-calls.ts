@@ -1,8 +1,8 @@
-import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.js';
-import type { Clock } from '../../base/core/clock.js';
-import { TimeoutError } from '../../base/core/errors.js';
-import { checkSignal, Deadlines, deferred, holdProcess, onAbort, type Deferred } from '../../base/waiting/index.js';
-import type { CallOptions } from './call-options.js';
+import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { TimeoutError } from '../../base/core/errors.ts';
+import { checkSignal, Deadlines, deferred, holdProcess, onAbort, type Deferred } from '../../base/waiting/index.ts';
+import type { CallOptions } from './call-options.ts';
 
 /** A pending call, with the functions that settle its promise. @group Inner */
 export interface OpenCall<Result> {

@@ -1,7 +1,7 @@
-import { checkNumber, checkOptions } from '../../base/core/options.js';
-import type { WarningOwner } from '../../base/core/report.js';
-import { checkSignal } from '../../base/waiting/index.js';
-import { checkCallOptions, type CallOptions } from './call-options.js';
+import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import type { WarningOwner } from '../../base/core/report.ts';
+import { checkSignal } from '../../base/waiting/index.ts';
+import { checkCallOptions, type CallOptions } from './call-options.ts';
 
 /** The default timeout of `ready`: long enough to start all members by hand and elect a leader. */
 export const READY_TIMEOUT_MS = 30_000;

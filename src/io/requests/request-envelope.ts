@@ -2,10 +2,10 @@
  * The wire format of requests and their answers. An envelope wraps a body with the fields that match an answer to its
  * request.
  */
-import type { Outcome } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { isCount } from '../../base/core/parsing.js';
-import { parseWaitMs } from '../../base/core/reason.js';
+import type { Outcome } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { isCount } from '../../base/core/parsing.ts';
+import { parseWaitMs } from '../../base/core/reason.ts';
 
 /**
  * The format of requests on a channel. `run` is a random incarnation id that a requester picks when it starts, and `id`

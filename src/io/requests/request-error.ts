@@ -1,8 +1,8 @@
-import { ERRORS } from '../../base/core/error-table.js';
-import { brand, CUSTOM_CODE, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
-import { afterEffects, markCallResult } from '../../base/core/outcome.js';
-import { warnOnce } from '../../base/core/report.js';
-import type { ErrorEnvelope } from './request-envelope.js';
+import { ERRORS } from '../../base/core/error-table.ts';
+import { brand, CUSTOM_CODE, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.ts';
+import { afterEffects, markCallResult } from '../../base/core/outcome.ts';
+import { warnOnce } from '../../base/core/report.ts';
+import type { ErrorEnvelope } from './request-envelope.ts';
 
 /**
  * Error codes that usually mean that a call may have taken effect. A `RequestError` with such a code should state its

@@ -2,34 +2,34 @@
  * Request-response calls on top of a transport channel, which itself only carries one-way messages. This file has the
  * public API and the requesting side; `RequestServer` is the serving side.
  */
-import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.js';
-import { NumberMap } from '../../base/collections/number-map.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { sharedSymbol } from '../../base/core/copies.js';
-import { ClosedError, OverloadedError, QuorateError, TimeoutError } from '../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { isCount } from '../../base/core/parsing.js';
-import { reporter, createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
-import { trySend, type Channel, type DropReason } from '../../base/core/transport.js';
-import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
-import { checkCallOptions } from './call-options.js';
-import { LateRequests, type RequestHooks } from './late-requests.js';
-import { localIdOf, SelfConnection } from './loopback.js';
-import { notSentError } from './not-sent.js';
+import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.ts';
+import { NumberMap } from '../../base/collections/number-map.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { sharedSymbol } from '../../base/core/copies.ts';
+import { ClosedError, OverloadedError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { isCount } from '../../base/core/parsing.ts';
+import { reporter, createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.ts';
+import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { trySend, type Channel, type DropReason } from '../../base/core/transport.ts';
+import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.ts';
+import { checkCallOptions } from './call-options.ts';
+import { LateRequests, type RequestHooks } from './late-requests.ts';
+import { localIdOf, SelfConnection } from './loopback.ts';
+import { notSentError } from './not-sent.ts';
 import {
   addClusterId,
   parseEnvelope,
   type CalledCluster,
   type Envelope,
   type ServedCluster,
-} from './request-envelope.js';
-import { errorOfEnvelope } from './request-error.js';
-import { RequestServer, type RequestContext, type RequestHandler, type ServerOptions } from './serve.js';
-import { trace, traced, type TracedRequest } from './traced.js';
+} from './request-envelope.ts';
+import { errorOfEnvelope } from './request-error.ts';
+import { RequestServer, type RequestContext, type RequestHandler, type ServerOptions } from './serve.ts';
+import { trace, traced, type TracedRequest } from './traced.ts';
 
-export { RequestError, UNSTATED_OUTCOME } from './request-error.js';
+export { RequestError, UNSTATED_OUTCOME } from './request-error.ts';
 
 /** Options of {@link openRequests}. */
 export interface RequestsOptions extends LogOptions {

@@ -2,17 +2,17 @@
  * Serves incoming requests. A request is identified by its sender, its `id`, and `run`: a random incarnation id that
  * changes when the sender restarts.
  */
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { retryAfterOf } from '../../base/core/reason.js';
-import type { Report } from '../../base/core/report.js';
-import type { DropReason } from '../../base/core/transport.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import { afterUserCode, outcomeFields } from '../../base/core/outcome.js';
-import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelope.js';
-import { ServedRequests, type Requester } from './served-requests.js';
-import { trace, traced, type TracedService } from './traced.js';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { retryAfterOf } from '../../base/core/reason.ts';
+import type { Report } from '../../base/core/report.ts';
+import type { DropReason } from '../../base/core/transport.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import { afterUserCode, outcomeFields } from '../../base/core/outcome.ts';
+import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelope.ts';
+import { ServedRequests, type Requester } from './served-requests.ts';
+import { trace, traced, type TracedService } from './traced.ts';
 
 /** What a {@link RequestHandler} receives besides the body. */
 export interface RequestContext {

@@ -1,5 +1,5 @@
-import { NumberMap } from '../../base/collections/number-map.js';
-import type { NodeId } from '../../base/core/node-id.js';
+import { NumberMap } from '../../base/collections/number-map.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
 
 /** A requesting node, and how many of its requests are being served. */
 export interface Requester {

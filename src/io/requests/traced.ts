@@ -2,7 +2,7 @@
  * Publishes requests and proposals on the tracing channels of `node:diagnostics_channel`, where a tracer can subscribe
  * to them.
  */
-import type { NodeId } from '../../base/core/node-id.js';
+import type { NodeId } from '../../base/core/node-id.ts';
 
 /**
  * The fields that the contexts of all tracing channels of this library share.

@@ -1,5 +1,5 @@
-import type { Database } from './database.js';
-import type { Query } from './query.js';
+import type { Database } from './database.ts';
+import type { Query } from './query.ts';
 
 /** Runs `work` in autocommit mode on a MariaDB or MySQL connection, even if `autocommit` is normally off. */
 export async function withAutocommit<Result>(query: Query, work: () => Promise<Result>): Promise<Result> {

@@ -2,13 +2,13 @@
  * Creates the library's tables, indexes and columns on PostgreSQL, MySQL and SQLite. It first checks what exists, and
  * runs only the DDL statements that are needed.
  */
-import { reporter } from '../../base/core/report.js';
-import { systemRandom } from '../../base/core/system.js';
-import { retryWhile } from '../../base/waiting/index.js';
-import type { Database, SqlDialect } from './database.js';
-import { classifySqlError } from './errors.js';
-import type { Query } from './query.js';
-import { statement } from './statement.js';
+import { reporter } from '../../base/core/report.ts';
+import { systemRandom } from '../../base/core/system.ts';
+import { retryWhile } from '../../base/waiting/index.ts';
+import type { Database, SqlDialect } from './database.ts';
+import { classifySqlError } from './errors.ts';
+import type { Query } from './query.ts';
+import { statement } from './statement.ts';
 
 /** The table, index or column that one schema statement creates. */
 interface SchemaPart {

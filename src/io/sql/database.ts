@@ -2,21 +2,21 @@
  * `Database` runs transactions on any SQL driver, and retries them after conflicts. A transaction is not retried if one
  * of the user's statements has already committed part of it.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
-import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
-import { retryTemporary, waitAtMost } from '../../base/waiting/index.js';
-import { classifySqlError, preparedFaultOf } from './errors.js';
-import { LeasedConnection, databaseUnavailable } from './leased-connection.js';
-import { knownPoolOf } from './pools.js';
-import { hasCommitted, type DriverQuery, type Query } from './query.js';
-import { retryWhileBusy, untilOwnTurn } from './sqlite-turns.js';
-import { StatementWatch } from './statement-watch.js';
-import { Statements } from './statements.js';
-import { tlsRemedyFor } from './url-tls.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.ts';
+import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { retryTemporary, waitAtMost } from '../../base/waiting/index.ts';
+import { classifySqlError, preparedFaultOf } from './errors.ts';
+import { LeasedConnection, databaseUnavailable } from './leased-connection.ts';
+import { knownPoolOf } from './pools.ts';
+import { hasCommitted, type DriverQuery, type Query } from './query.ts';
+import { retryWhileBusy, untilOwnTurn } from './sqlite-turns.ts';
+import { StatementWatch } from './statement-watch.ts';
+import { Statements } from './statements.ts';
+import { tlsRemedyFor } from './url-tls.ts';
 
 /** The databases whose SQL this package knows. MariaDB counts as `mysql`. */
 export type SqlDialect = 'postgres' | 'mysql' | 'sqlite';

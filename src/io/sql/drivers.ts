@@ -1,9 +1,9 @@
 /** Adapts the pools and handles of the supported SQL drivers to a `Database`. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
-import type { WarnOnce } from '../../base/core/report.js';
-import { Database, SHARED_OPTION_KEYS, type DatabaseOptions, type SqlDialect } from './database.js';
-import { detectEscaper, warnIfOldPostgres } from './old-drivers.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
+import type { WarnOnce } from '../../base/core/report.ts';
+import { Database, SHARED_OPTION_KEYS, type DatabaseOptions, type SqlDialect } from './database.ts';
+import { detectEscaper, warnIfOldPostgres } from './old-drivers.ts';
 import {
   closeConnectionOf,
   connectOnce,
@@ -12,11 +12,11 @@ import {
   registerPool,
   sessionIdOf,
   sharedPool,
-} from './pools.js';
-import type { Connect, DriverPool } from './pools.js';
-import { Preparer, queryPg, type Unsafe } from './prepared.js';
-import { sqliteQuery, type SqliteHandle } from './sqlite-query.js';
-import { queueTurns, type HandleSource } from './sqlite-turns.js';
+} from './pools.ts';
+import type { Connect, DriverPool } from './pools.ts';
+import { Preparer, queryPg, type Unsafe } from './prepared.ts';
+import { sqliteQuery, type SqliteHandle } from './sqlite-query.ts';
+import { queueTurns, type HandleSource } from './sqlite-turns.ts';
 
 /** Options that all databases share. */
 export type DatabaseSettings = Omit<DatabaseOptions, 'dialect' | 'connect'>;

@@ -1,7 +1,7 @@
 /** Classifies the errors of PostgreSQL, MySQL, MariaDB and SQLite, whichever driver or ORM reports them. */
-import { isQuorateError } from '../../base/core/errors.js';
-import { causesOf, reasonOf } from '../../base/core/reason.js';
-import { isRefusedByPooler } from './postgres-errors.js';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { causesOf, reasonOf } from '../../base/core/reason.ts';
+import { isRefusedByPooler } from './postgres-errors.ts';
 
 /**
  * The meaning of a database error for a transaction.

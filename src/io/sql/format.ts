@@ -1,16 +1,16 @@
 /** Versions the library's SQL tables, so that an older release refuses tables whose layout it does not know. */
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { asRefusal } from '../../base/core/interruption.js';
-import { warn, type LogOptions } from '../../base/core/report.js';
-import { autocommitWrite } from './autocommit.js';
-import { createMissing, hasTable, tablesOf } from './create.js';
-import type { Database, SqlDialect } from './database.js';
-import { isForbidden } from './errors.js';
-import { locate, qualifyTables, type TableLocation } from './locate.js';
-import { setsUpConnections } from './pools.js';
-import type { Query, Row } from './query.js';
-import { statement } from './statement.js';
-import { textOf } from './template.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { asRefusal } from '../../base/core/interruption.ts';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import { autocommitWrite } from './autocommit.ts';
+import { createMissing, hasTable, tablesOf } from './create.ts';
+import type { Database, SqlDialect } from './database.ts';
+import { isForbidden } from './errors.ts';
+import { locate, qualifyTables, type TableLocation } from './locate.ts';
+import { setsUpConnections } from './pools.ts';
+import type { Query, Row } from './query.ts';
+import { statement } from './statement.ts';
+import { textOf } from './template.ts';
 
 /**
  * The version of the table layout that this release reads and writes. Each table's version is recorded in

@@ -3,14 +3,14 @@
  * a locked table cannot exhaust the application's pool. Each running handler holds one slot of this quota. The
  * library's SQL backends have a separate quota, because handlers may call them.
  */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { after } from '../../base/waiting/index.js';
-import type { Database } from './database.js';
-import type { LeasedConnection } from './leased-connection.js';
-import { knownPoolOf, type KnownPool } from './pools.js';
-import type { Query } from './query.js';
-import { Slots } from './slots.js';
-import { statementsOf } from './statements.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { after } from '../../base/waiting/index.ts';
+import type { Database } from './database.ts';
+import type { LeasedConnection } from './leased-connection.ts';
+import { knownPoolOf, type KnownPool } from './pools.ts';
+import type { Query } from './query.ts';
+import { Slots } from './slots.ts';
+import { statementsOf } from './statements.ts';
 
 /** How often to check whether a handler is idle, which means that it has no SQL statement running. */
 const IDLE_CHECK_MS = 1000;

@@ -2,8 +2,8 @@
  * Finds and kills statements on a PostgreSQL or MySQL server, through the server's list of sessions. A pooler is a
  * proxy such as PgBouncer, whose clients do not see the server's real session ids.
  */
-import type { SqlConnection, SqlDialect } from './database.js';
-import { rowsOf, type Query } from './query.js';
+import type { SqlConnection, SqlDialect } from './database.ts';
+import { rowsOf, type Query } from './query.ts';
 
 /**
  * An always-true SQL condition whose side effect is to undo SET ROLE. Sessions belong to the login user, so another

@@ -1,11 +1,11 @@
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { asInterruption } from '../../base/core/interruption.js';
-import { deferred } from '../../base/waiting/index.js';
-import type { SqlConnection, SqlDialect } from './database.js';
-import { classifySqlError, fullReasonOf, hasCode, isPermanent, isRefusedLogin } from './errors.js';
-import { isUnconfirmedNotice, unconfirmedError } from './postgres-errors.js';
-import { rowsOf, type Query } from './query.js';
-import { effectAfter, type StatementEffect } from './transaction-state.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { asInterruption } from '../../base/core/interruption.ts';
+import { deferred } from '../../base/waiting/index.ts';
+import type { SqlConnection, SqlDialect } from './database.ts';
+import { classifySqlError, fullReasonOf, hasCode, isPermanent, isRefusedLogin } from './errors.ts';
+import { isUnconfirmedNotice, unconfirmedError } from './postgres-errors.ts';
+import { rowsOf, type Query } from './query.ts';
+import { effectAfter, type StatementEffect } from './transaction-state.ts';
 
 /** The codes with which a read-only server refuses a write. They also count as a lost connection. */
 const READ_ONLY_CODES = ['25006', 1290, 1792, 1836];

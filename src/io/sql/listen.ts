@@ -1,8 +1,8 @@
 /** Subscribes to PostgreSQL's LISTEN/NOTIFY through a pool of `pg` or `postgres`. */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { systemClock } from '../../base/core/system.js';
-import { CLOSE_MS } from '../../base/waiting/work.js';
-import { SharedListener, type Listen, type ListeningConnection } from './shared-listen.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { systemClock } from '../../base/core/system.ts';
+import { CLOSE_MS } from '../../base/waiting/work.ts';
+import { SharedListener, type Listen, type ListeningConnection } from './shared-listen.ts';
 
 export type { Listen };
 

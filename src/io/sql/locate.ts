@@ -2,12 +2,12 @@
  * Decides which database schema holds the library's tables if the user has not named one. Different connections can
  * have different default schemas, for example one per tenant, and all processes must still agree on the table.
  */
-import { warn, type LogOptions } from '../../base/core/report.js';
-import type { Database, SqlDialect } from './database.js';
-import { isForbidden } from './errors.js';
-import { configuredNameOf } from './pools.js';
-import type { Query, Row } from './query.js';
-import { textOf } from './template.js';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import type { Database, SqlDialect } from './database.ts';
+import { isForbidden } from './errors.ts';
+import { configuredNameOf } from './pools.ts';
+import type { Query, Row } from './query.ts';
+import { textOf } from './template.ts';
 
 /** The database schema in which quorate's tables exist or will be created. */
 export interface TableLocation {

@@ -1,6 +1,6 @@
 /** Detects old versions of the drivers `postgres` and `mysql2`, and warns about or works around their bugs. */
-import { warnOnce as warnProcessOnce } from '../../base/core/report.js';
-import { rowsOf, type DriverQuery } from './query.js';
+import { warnOnce as warnProcessOnce } from '../../base/core/report.ts';
+import { rowsOf, type DriverQuery } from './query.ts';
 
 /** Whether a client is from version 3 of the package `postgres`. */
 export const isPostgres3 = (sql: object): boolean => 'file' in sql && !('identifier' in sql);

@@ -2,11 +2,11 @@
  * Lets an ORM take part in a transaction of this library. The ORM gets a proxy of the driver's connection, which routes
  * its statements through the transaction's queue (`Statements`) and rejects them once the transaction has ended.
  */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { transactionControlOf } from './transaction-state.js';
-import type { DriverQuery } from './query.js';
-import { statementsOf, type Statements } from './statements.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { transactionControlOf } from './transaction-state.ts';
+import type { DriverQuery } from './query.ts';
+import { statementsOf, type Statements } from './statements.ts';
 
 type Method = (...args: unknown[]) => unknown;
 type Members = Record<string | symbol, unknown>;

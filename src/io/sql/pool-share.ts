@@ -4,8 +4,8 @@
  * found and killed on the server. `database.through(connect)` is a copy of the database that gets its connections from
  * `connect`.
  */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { isQuorateError } from '../../base/core/errors.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
 import {
   backOffMs,
   deferred,
@@ -15,13 +15,13 @@ import {
   withAnySignal,
   withTimeout,
   type WaitLimit,
-} from '../../base/waiting/index.js';
-import { isMaintenance } from '../client/engine-calls.js';
-import type { Database, SqlConnection } from './database.js';
-import { killStatement } from './kill-statement.js';
-import { LeasedConnection } from './leased-connection.js';
-import { knownPoolOf, type Connect, type KnownPool } from './pools.js';
-import { Slots } from './slots.js';
+} from '../../base/waiting/index.ts';
+import { isMaintenance } from '../client/engine-calls.ts';
+import type { Database, SqlConnection } from './database.ts';
+import { killStatement } from './kill-statement.ts';
+import { LeasedConnection } from './leased-connection.ts';
+import { knownPoolOf, type Connect, type KnownPool } from './pools.ts';
+import { Slots } from './slots.ts';
 
 /** The grace period before an aborted call loses its connection. */
 const GRACE_MS = 250;

@@ -2,8 +2,8 @@
  * Records which driver pool is behind each `Database`, and reads driver internals. The engines (the library's SQL
  * backends) need these to share the application's pool without exhausting it.
  */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import type { Database, SqlConnection } from './database.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import type { Database, SqlConnection } from './database.ts';
 
 /** Acquires a connection. */
 export type Connect = () => Promise<SqlConnection>;

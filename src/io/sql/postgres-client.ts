@@ -3,24 +3,24 @@
  * package `postgres`, and reconnects after a failover.
  */
 import type postgres from 'postgres';
-import { isBytes } from '../../base/core/bytes.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import { requireInstalled, missingPackageError } from '../../base/core/optional-package.js';
-import { systemClock } from '../../base/core/system.js';
-import { backOffMs, onAbort, sleep } from '../../base/waiting/index.js';
-import type { ServerSettings } from '../client/settings.js';
-import type { SqlConnection } from './database.js';
-import { isRefusedLogin } from './errors.js';
-import { listenerOf, type Listen } from './listen.js';
-import { isPostgres3 } from './old-drivers.js';
-import { closeConnectionOf, sessionIdOf } from './pools.js';
-import { isReadOnly, isUnconfirmedNotice, unconfirmedError } from './postgres-errors.js';
-import { isForeignParameter, splitHosts } from './postgres-url.js';
-import { Postgres3Pool } from './postgres3-pool.js';
-import { Preparer, withoutPreparing, type Unsafe } from './prepared.js';
-import type { Row } from './query.js';
-import { securityWarningOf } from './url-security.js';
-import { parametersOf, readUrlTls, withoutParameters, type SecuredUrl } from './url-tls.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { requireInstalled, missingPackageError } from '../../base/core/optional-package.ts';
+import { systemClock } from '../../base/core/system.ts';
+import { backOffMs, onAbort, sleep } from '../../base/waiting/index.ts';
+import type { ServerSettings } from '../client/settings.ts';
+import type { SqlConnection } from './database.ts';
+import { isRefusedLogin } from './errors.ts';
+import { listenerOf, type Listen } from './listen.ts';
+import { isPostgres3 } from './old-drivers.ts';
+import { closeConnectionOf, sessionIdOf } from './pools.ts';
+import { isReadOnly, isUnconfirmedNotice, unconfirmedError } from './postgres-errors.ts';
+import { isForeignParameter, splitHosts } from './postgres-url.ts';
+import { Postgres3Pool } from './postgres3-pool.ts';
+import { Preparer, withoutPreparing, type Unsafe } from './prepared.ts';
+import type { Row } from './query.ts';
+import { securityWarningOf } from './url-security.ts';
+import { parametersOf, readUrlTls, withoutParameters, type SecuredUrl } from './url-tls.ts';
 
 /** The package `postgres`. */
 export type Postgres = typeof postgres;

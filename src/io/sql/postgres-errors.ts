@@ -1,8 +1,8 @@
 /** Maps errors from PostgreSQL, its driver or a pooler to an error code, an outcome and a remedy. */
-import { wasNotSent } from '../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
-import { causesOf, reasonOf } from '../../base/core/reason.js';
-import { UnconfirmedError } from '../client/errors.js';
+import { wasNotSent } from '../../base/core/error-meaning.ts';
+import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
+import { causesOf, reasonOf } from '../../base/core/reason.ts';
+import { UnconfirmedError } from '../client/errors.ts';
 
 /** A pattern for a class of errors, with the code, outcome and remedy to report for it. */
 interface ErrorRule {

@@ -2,7 +2,7 @@
  * Cleans up PostgreSQL URLs that were written for other clients, such as Prisma or libpq, so that our drivers accept
  * them.
  */
-import { InvalidOptionError } from '../../base/core/errors.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
 
 /** Parameters that only Prisma knows. A driver would send them to the server, which refuses them. */
 const PRISMA_PARAMETERS =

@@ -1,5 +1,5 @@
 import type postgres from 'postgres';
-import { Slots } from './slots.js';
+import { Slots } from './slots.ts';
 
 /** A `postgres` client that one caller uses at a time. */
 export interface PooledClient {

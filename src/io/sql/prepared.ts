@@ -3,9 +3,9 @@
  * as PgBouncer, which switches sessions. Only marked statements are prepared, and only while no pooler has been
  * detected.
  */
-import { sharedWeakMap, sharedWeakSet } from '../../base/core/copies.js';
-import { crc32 } from '../../base/core/crc32.js';
-import { encoder } from '../../base/core/utf8.js';
+import { sharedWeakMap, sharedWeakSet } from '../../base/core/copies.ts';
+import { crc32 } from '../../base/core/crc32.ts';
+import { encoder } from '../../base/core/utf8.ts';
 
 /** The SQLSTATEs for a prepared statement that is missing, or exists already. In both cases nothing was executed. */
 const SESSION_MISMATCH_CODES: readonly unknown[] = ['26000', '42P05'];

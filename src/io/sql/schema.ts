@@ -1,5 +1,5 @@
 /** Builds CREATE TABLE and CREATE INDEX statements for each SQL dialect. */
-import type { SqlDialect } from './database.js';
+import type { SqlDialect } from './database.ts';
 
 /**
  * Column types that round-trip exactly. Names compare byte by byte, including trailing spaces. MySQL gets binary types,

@@ -1,7 +1,7 @@
-import type { SqlDialect } from './database.js';
-import type { DriverQuery, Row } from './query.js';
-import { toBatches, joinSql, raw, sql, type Sql, type Value } from './template.js';
-import { NOW_MICROS_SQL } from './time.js';
+import type { SqlDialect } from './database.ts';
+import type { DriverQuery, Row } from './query.ts';
+import { toBatches, joinSql, raw, sql, type Sql, type Value } from './template.ts';
+import { NOW_MICROS_SQL } from './time.ts';
 
 /** Values keyed by column name. */
 export type Columns = Readonly<Record<string, Value | undefined>>;

@@ -1,6 +1,6 @@
 /** Lets all parts on a pool listen for PostgreSQL's notifications on one connection. */
-import type { Clock } from '../../base/core/clock.js';
-import { withTimeout } from '../../base/waiting/index.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { withTimeout } from '../../base/waiting/index.ts';
 
 /**
  * Listens on a PostgreSQL channel, and resolves with a function that stops listening. `onEnd` reports a lost

@@ -1,6 +1,6 @@
-import type { Cancel } from '../../base/core/clock.js';
-import { systemRandomId } from '../../base/core/system.js';
-import { deferred, onAbort } from '../../base/waiting/index.js';
+import type { Cancel } from '../../base/core/clock.ts';
+import { systemRandomId } from '../../base/core/system.ts';
+import { deferred, onAbort } from '../../base/waiting/index.ts';
 
 /**
  * A semaphore that limits how many connections are in use. Calls that renew a session go first, so that load cannot

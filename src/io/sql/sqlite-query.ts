@@ -1,6 +1,6 @@
-import { transactionControlOf } from './transaction-state.js';
-import { classifySqlError } from './errors.js';
-import type { DriverQuery, Row } from './query.js';
+import { transactionControlOf } from './transaction-state.ts';
+import { classifySqlError } from './errors.ts';
+import type { DriverQuery, Row } from './query.ts';
 
 /*
  * Runs statements on a SQLite handle, with a workaround for libsql.

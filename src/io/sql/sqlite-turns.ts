@@ -2,12 +2,12 @@
  * How callers share the one connection of SQLite. Each caller waits for its turn. Once the library keeps tables in the
  * database, a turn also stays clear of the statements that other code runs directly on the handle.
  */
-import { createWarnOnce, type LogOptions } from '../../base/core/report.js';
-import { after, deferred, sleep, soon } from '../../base/waiting/index.js';
-import type { Database, SqlConnection } from './database.js';
-import { classifySqlError } from './errors.js';
-import type { Connect } from './pools.js';
-import type { Query } from './query.js';
+import { createWarnOnce, type LogOptions } from '../../base/core/report.ts';
+import { after, deferred, sleep, soon } from '../../base/waiting/index.ts';
+import type { Database, SqlConnection } from './database.ts';
+import { classifySqlError } from './errors.ts';
+import type { Connect } from './pools.ts';
+import type { Query } from './query.ts';
 
 /** How long the connection may be held before waiting callers trigger a deadlock warning. */
 const BLOCKED_MS = 3000;

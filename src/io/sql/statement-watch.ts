@@ -4,13 +4,13 @@
  * (the probe) to ask the server whether the statement is still running. A check that does not find the statement is a
  * miss.
  */
-import type { Cancel } from '../../base/core/clock.js';
-import { after, withTimeout } from '../../base/waiting/index.js';
-import type { Database } from './database.js';
-import { isBehindPooler, killSession, mayBeConnected, mayBeRunning } from './kill-statement.js';
-import type { LeasedConnection, PendingStatement } from './leased-connection.js';
-import { scopeToCall } from './pool-share.js';
-import { isDataStatement, transactionControlOf } from './transaction-state.js';
+import type { Cancel } from '../../base/core/clock.ts';
+import { after, withTimeout } from '../../base/waiting/index.ts';
+import type { Database } from './database.ts';
+import { isBehindPooler, killSession, mayBeConnected, mayBeRunning } from './kill-statement.ts';
+import type { LeasedConnection, PendingStatement } from './leased-connection.ts';
+import { scopeToCall } from './pool-share.ts';
+import { isDataStatement, transactionControlOf } from './transaction-state.ts';
 
 const TICK_MS = 1000;
 /** The server is asked about an unanswered statement once in this many ticks. */

@@ -1,10 +1,10 @@
 /** Converts the placeholders in the library's own SQL statements to the style that a database or an ORM expects. */
-import { QuorateError } from '../../base/core/errors.js';
-import { checkFunction } from '../../base/core/options.js';
-import { causesOf, reasonOf } from '../../base/core/reason.js';
-import type { SqlDialect } from './database.js';
-import { classifySqlError, fullReasonOf, isForbidden } from './errors.js';
-import { rowsOf, withSnakeCaseColumns, type DriverQuery, type Row } from './query.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { checkFunction } from '../../base/core/options.ts';
+import { causesOf, reasonOf } from '../../base/core/reason.ts';
+import type { SqlDialect } from './database.ts';
+import { classifySqlError, fullReasonOf, isForbidden } from './errors.ts';
+import { rowsOf, withSnakeCaseColumns, type DriverQuery, type Row } from './query.ts';
 
 /** A function that runs one statement, with placeholders already converted for the dialect. */
 export type Statement = (query: DriverQuery, ...values: readonly unknown[]) => Promise<readonly Row[]>;

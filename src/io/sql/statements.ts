@@ -2,11 +2,11 @@
  * The statement queue of one SQL transaction. It also detects when the transaction ends early: either an error aborts
  * it, or a user statement such as COMMIT splits it into several transactions.
  */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { causesOf } from '../../base/core/reason.js';
-import type { WarnOnce } from '../../base/core/report.js';
-import type { SqlDialect, TransactionBounds } from './database.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { causesOf } from '../../base/core/reason.ts';
+import type { WarnOnce } from '../../base/core/report.ts';
+import type { SqlDialect, TransactionBounds } from './database.ts';
 import {
   commitsImplicitly,
   transactionControlOf,
@@ -15,11 +15,11 @@ import {
   isInTransaction,
   locksTables,
   mayEndTransaction,
-} from './transaction-state.js';
-import { fullReasonOf, hasCode } from './errors.js';
-import type { LeasedConnection } from './leased-connection.js';
-import { withoutPrepareMark } from './prepared.js';
-import type { DriverQuery, Query } from './query.js';
+} from './transaction-state.ts';
+import { fullReasonOf, hasCode } from './errors.ts';
+import type { LeasedConnection } from './leased-connection.ts';
+import { withoutPrepareMark } from './prepared.ts';
+import type { DriverQuery, Query } from './query.ts';
 
 /** Maps each transaction's query function to the transaction, across all databases. */
 const transactions = /* @__PURE__ */ sharedWeakMap<DriverQuery, Statements>('statements.transactions');

@@ -3,22 +3,22 @@
  * transaction settings, and error translation. A qualifier is the schema prefix of a table name. `TransactionBounds`
  * are the statements that begin, commit (`end`) and roll back (`undo`) a transaction.
  */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { isTemporary } from '../../base/core/error-meaning.js';
-import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
-import type { LogOptions } from '../../base/core/report.js';
-import { unlessAborted, waitAtMost } from '../../base/waiting/index.js';
-import { hasTable } from './create.js';
-import type { Database, SqlDialect, TransactionBounds } from './database.js';
-import { classifySqlError, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.js';
-import { checkFormatIn, prepareOrWarn } from './format.js';
-import { listenerOf, type Listen } from './listen.js';
-import { UNQUALIFIED, currentQualifier, locate, qualifyTables, qualifierIn, type TableLocation } from './locate.js';
-import { poolOf, setsUpConnections } from './pools.js';
-import { postgresError } from './postgres-errors.js';
-import { rowsOf, type DriverQuery, type Query } from './query.js';
-import { scopeToCall } from './pool-share.js';
-import { withOwnTurns } from './sqlite-turns.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { isTemporary } from '../../base/core/error-meaning.ts';
+import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
+import type { LogOptions } from '../../base/core/report.ts';
+import { unlessAborted, waitAtMost } from '../../base/waiting/index.ts';
+import { hasTable } from './create.ts';
+import type { Database, SqlDialect, TransactionBounds } from './database.ts';
+import { classifySqlError, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.ts';
+import { checkFormatIn, prepareOrWarn } from './format.ts';
+import { listenerOf, type Listen } from './listen.ts';
+import { UNQUALIFIED, currentQualifier, locate, qualifyTables, qualifierIn, type TableLocation } from './locate.ts';
+import { poolOf, setsUpConnections } from './pools.ts';
+import { postgresError } from './postgres-errors.ts';
+import { rowsOf, type DriverQuery, type Query } from './query.ts';
+import { scopeToCall } from './pool-share.ts';
+import { withOwnTurns } from './sqlite-turns.ts';
 
 /** The server aborts a transaction that is idle for this many seconds, which releases its locks. */
 const IDLE_TIMEOUT_S = 3;

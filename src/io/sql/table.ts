@@ -1,12 +1,12 @@
 /** Defines, creates and cleans up a single table that the library keeps in the user's database, such as an outbox. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { autocommitWrite } from './autocommit.js';
-import type { Database, SqlDialect } from './database.js';
-import { checkFormat, locateAndPrepare } from './format.js';
-import { withOwnTurns } from './sqlite-turns.js';
-import { changedRows } from './query.js';
-import { statement } from './statement.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { autocommitWrite } from './autocommit.ts';
+import type { Database, SqlDialect } from './database.ts';
+import { checkFormat, locateAndPrepare } from './format.ts';
+import { withOwnTurns } from './sqlite-turns.ts';
+import { changedRows } from './query.ts';
+import { statement } from './statement.ts';
 
 /** The types of columns, which databases name differently. */
 export interface ColumnTypes {

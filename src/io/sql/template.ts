@@ -1,8 +1,8 @@
 /** A template tag for SQL, whose fragments can be nested and run on any dialect. */
-import { createDecoder, encoder } from '../../base/core/utf8.js';
-import type { SqlDialect } from './database.js';
-import type { DriverQuery, Row } from './query.js';
-import { statement } from './statement.js';
+import { createDecoder, encoder } from '../../base/core/utf8.ts';
+import type { SqlDialect } from './database.ts';
+import type { DriverQuery, Row } from './query.ts';
+import { statement } from './statement.ts';
 
 /** A value in a SQL template. Strings become parameters, numbers are inlined, and arrays are joined with commas. */
 export type Value = string | number | null | Sql | readonly Value[];

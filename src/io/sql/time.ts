@@ -1,4 +1,4 @@
-import type { SqlDialect } from './database.js';
+import type { SqlDialect } from './database.ts';
 
 /** An expression for the current time in microseconds since the Unix epoch. It is constant within a statement. */
 export const NOW_MICROS_SQL: Readonly<Record<SqlDialect, string>> = {

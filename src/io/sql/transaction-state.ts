@@ -2,9 +2,9 @@
  * Determines whether a SQL statement has ended the current transaction: first from the statement's text or error, and
  * if that is inconclusive, by probing the server.
  */
-import type { SqlDialect } from './database.js';
-import { hasCode } from './errors.js';
-import type { Query } from './query.js';
+import type { SqlDialect } from './database.ts';
+import { hasCode } from './errors.ts';
+import type { Query } from './query.ts';
 
 /** Spaces, brackets and comments before the first word of a statement. MySQL runs a comment that begins with `!`. */
 const LEADING_TRIVIA = String.raw`(?:[\s(;]|(?:--|#)[^\n]*\n|/\*(?!!)(?:[^*]|\*(?!/))*\*/)*`;

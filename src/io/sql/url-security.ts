@@ -3,8 +3,8 @@
  *
  * Compatibility: these cause only a warning, because enforcing them would break connections of existing programs.
  */
-import { warn, type LogOptions } from '../../base/core/report.js';
-import { isOn, normalize, normalizedParametersOf, parametersOf, withoutParameters } from './url-tls.js';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import { isOn, normalize, normalizedParametersOf, parametersOf, withoutParameters } from './url-tls.ts';
 
 /** The TLS setting of a driver. `undefined` means that the driver interprets the URL itself. */
 type AppliedTls =

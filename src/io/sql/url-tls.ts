@@ -2,9 +2,9 @@
  * Turns the TLS parameters of a database URL, such as `sslmode`, into options for the drivers `pg`, `postgres` and
  * `mysql2`.
  */
-import { QuorateError } from '../../base/core/errors.js';
-import { reasonOf } from '../../base/core/reason.js';
-import type { EngineTls } from '../client/tls.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import type { EngineTls } from '../client/tls.ts';
 
 /** TLS options in the form that all three drivers accept. */
 interface Ssl extends EngineTls {

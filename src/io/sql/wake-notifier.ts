@@ -2,15 +2,15 @@
  * Tells idle workers and readers (watchers) that a table has new rows for them, so that they need not wait for their
  * next poll.
  */
-import { callListeners } from '../../base/core/call-listener.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { systemRandomId } from '../../base/core/system.js';
-import { inMicrotask } from '../../base/core/microtask.js';
-import { sleepInBackground, unlessAborted, WakeablePause, withTimeout } from '../../base/waiting/index.js';
-import type { Connections } from './table-access.js';
-import type { Listen } from './listen.js';
-import { scopeToCall } from './pool-share.js';
-import { sql } from './template.js';
+import { callListeners } from '../../base/core/call-listener.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { systemRandomId } from '../../base/core/system.ts';
+import { inMicrotask } from '../../base/core/microtask.ts';
+import { sleepInBackground, unlessAborted, WakeablePause, withTimeout } from '../../base/waiting/index.ts';
+import type { Connections } from './table-access.ts';
+import type { Listen } from './listen.ts';
+import { scopeToCall } from './pool-share.ts';
+import { sql } from './template.ts';
 
 /** The LISTEN/NOTIFY channel that reaches engines in other processes. */
 interface NotifyChannel {

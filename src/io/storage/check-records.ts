@@ -2,11 +2,11 @@
  * Argument validation shared by all journal implementations. A group is one of the logs in a journal. Its entries have
  * consecutive indexes from 1; other records have index 0.
  */
-import { checkBytes } from '../../base/core/bytes.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import type { CheckpointOptions, JournalRecord, ReadOptions, ReplayOptions } from '../../base/core/journal.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkSignal } from '../../base/waiting/index.js';
+import { checkBytes } from '../../base/core/bytes.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import type { CheckpointOptions, JournalRecord, ReadOptions, ReplayOptions } from '../../base/core/journal.ts';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkSignal } from '../../base/waiting/index.ts';
 
 const GROUP_NAME = /^[\x20-\x7e]{1,64}$/;
 

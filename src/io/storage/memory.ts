@@ -2,9 +2,9 @@
  * An in-memory journal. Like the file journal, it holds several groups (logs), each with its entries, its other records
  * and at most one checkpoint.
  */
-import { checkBytes, copyBytes, joinBytes } from '../../base/core/bytes.js';
-import { isInstance, sharedSymbol } from '../../base/core/copies.js';
-import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { checkBytes, copyBytes, joinBytes } from '../../base/core/bytes.ts';
+import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 import type {
   CheckpointOptions,
   CheckpointPiece,
@@ -13,10 +13,10 @@ import type {
   ReadOptions,
   ReplayItem,
   ReplayOptions,
-} from '../../base/core/journal.js';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkSignal } from '../../base/waiting/index.js';
-import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecords, checkReplay } from './check-records.js';
+} from '../../base/core/journal.ts';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkSignal } from '../../base/waiting/index.ts';
+import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecords, checkReplay } from './check-records.ts';
 
 interface MemoryCheckpoint {
   readonly sequence: number;

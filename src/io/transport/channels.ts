@@ -1,9 +1,9 @@
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkOptionKeys } from '../../base/core/options.js';
-import type { ChannelOptions } from '../../base/core/transport.js';
-import type { Counters } from './counters.js';
-import { isChannelName, MAX_CHANNEL_NAME_LENGTH, type LocalChannel } from './port.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
+import type { ChannelOptions } from '../../base/core/transport.ts';
+import type { Counters } from './counters.ts';
+import { isChannelName, MAX_CHANNEL_NAME_LENGTH, type LocalChannel } from './port.ts';
 
 /** The limit on channels with a listener. Far more than programs need; it only bounds leaks. */
 const MAX_LISTENING = 65_536;

@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { decoder, encoder } from '../../base/core/utf8.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { decoder, encoder } from '../../base/core/utf8.ts';
 
 /** The longest name of a cluster, in bytes as UTF-8: its length fits into one byte. */
 export const MAX_CLUSTER_BYTES = 255;

@@ -1,7 +1,7 @@
-import type { Codec } from '../../base/core/codec.js';
-import { warn, type LogOptions } from '../../base/core/report.js';
-import type { ChannelSupport } from '../../base/core/transport.js';
-import { LocalChannel, type ChannelHost } from './port.js';
+import type { Codec } from '../../base/core/codec.ts';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import type { ChannelSupport } from '../../base/core/transport.ts';
+import { LocalChannel, type ChannelHost } from './port.ts';
 
 /** The codecs of a transport. */
 export interface Codecs {

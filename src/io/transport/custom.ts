@@ -1,5 +1,5 @@
-import { checkCustomOptions, type CustomTransportOptions } from './custom/options.js';
-import { CustomNode, type CustomTransport } from './custom/transport.js';
+import { checkCustomOptions, type CustomTransportOptions } from './custom/options.ts';
+import { CustomNode, type CustomTransport } from './custom/transport.ts';
 
 /**
  * Creates a custom transport from a function that sends packets. Pass incoming packets to the transport's `receive`.

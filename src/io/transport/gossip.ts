@@ -1,9 +1,9 @@
 import { createServer, type AddressInfo } from 'node:net';
-import { isQuorateError } from '../../base/core/errors.js';
-import { checkGossipOptions, type GossipTransportOptions } from './gossip/options.js';
-import { GossipNode, type GossipTransport } from './gossip/transport.js';
-import { listen } from './tcp/address.js';
-import { bindSocket } from './udp/socket.js';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { checkGossipOptions, type GossipTransportOptions } from './gossip/options.ts';
+import { GossipNode, type GossipTransport } from './gossip/transport.ts';
+import { listen } from './tcp/address.ts';
+import { bindSocket } from './udp/socket.ts';
 
 /** How many ephemeral TCP ports to try when looking for one that is also free for UDP. */
 const MAX_PORT_ATTEMPTS = 20;

@@ -1,12 +1,12 @@
-import type { Clock } from '../../base/core/clock.js';
-import type { Codec } from '../../base/core/codec.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { FEATURES } from '../../base/core/features.js';
-import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
-import type { Transport } from '../../base/core/transport.js';
-import { checkBandwidth } from './memory/bandwidth.js';
-import { MemoryNode, type MemoryNetworkCore } from './memory/node.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { FEATURES } from '../../base/core/features.ts';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { checkBandwidth } from './memory/bandwidth.ts';
+import { MemoryNode, type MemoryNetworkCore } from './memory/node.ts';
 
 /** Options of {@link MemoryNetwork}. */
 export interface MemoryNetworkOptions {

@@ -1,13 +1,13 @@
 /** Validation of the options that several transports share: addresses, codecs and error callbacks. */
-import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { callListeners } from '../../base/core/call-listener.js';
-import type { Codec } from '../../base/core/codec.js';
-import { InvalidOptionError, type QuorateError } from '../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { checkRecord } from '../../base/core/options.js';
-import { reasonOf } from '../../base/core/reason.js';
-import { resolveLogOption, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
-import type { Codecs } from './codec-port.js';
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
+import { callListeners } from '../../base/core/call-listener.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import { InvalidOptionError, type QuorateError } from '../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { checkRecord } from '../../base/core/options.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import { resolveLogOption, reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import type { Codecs } from './codec-port.ts';
 
 /**
  * Validates the peers' addresses, and leaves out this node's own.

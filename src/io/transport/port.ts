@@ -1,7 +1,7 @@
 /** The channel class that all built-in transports use, and the interface through which it calls its transport. */
-import { callListeners } from '../../base/core/call-listener.js';
-import type { Codec } from '../../base/core/codec.js';
-import type { NodeId } from '../../base/core/node-id.js';
+import { callListeners } from '../../base/core/call-listener.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
 import type {
   Channel,
   ChannelListener,
@@ -9,8 +9,8 @@ import type {
   DropReason,
   LocalEnd,
   SendQueue,
-} from '../../base/core/transport.js';
-import { inMicrotask } from '../../base/core/microtask.js';
+} from '../../base/core/transport.ts';
+import { inMicrotask } from '../../base/core/microtask.ts';
 
 /** What a {@link LocalChannel} needs from the transport that it belongs to. */
 export interface ChannelHost {

@@ -1,9 +1,9 @@
 /** Validates and normalizes the shared secrets with which transports authenticate their peers. */
-import { isLoopback } from '../../base/core/address.js';
-import { isBytes } from '../../base/core/bytes.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { warn, type LogOptions } from '../../base/core/report.js';
-import { encoder } from '../../base/core/utf8.js';
+import { isLoopback } from '../../base/core/address.ts';
+import { isBytes } from '../../base/core/bytes.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import { encoder } from '../../base/core/utf8.ts';
 
 /** The minimum secret length. 128 random bits cannot be brute-forced. */
 const MIN_BYTES = 16;

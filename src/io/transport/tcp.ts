@@ -1,8 +1,8 @@
-import type { WarnOnce } from '../../base/core/report.js';
-import { TcpConnector } from './tcp/connector.js';
-import { checkTcpOptions, type TcpTransportOptions } from './tcp/options.js';
-import { SecureNode, type SecureTransport } from './tcp/secure-node.js';
-import { withClientId } from './tcp/tls-options.js';
+import type { WarnOnce } from '../../base/core/report.ts';
+import { TcpConnector } from './tcp/connector.ts';
+import { checkTcpOptions, type TcpTransportOptions } from './tcp/options.ts';
+import { SecureNode, type SecureTransport } from './tcp/secure-node.ts';
+import { withClientId } from './tcp/tls-options.ts';
 
 /** A transport over TCP, made by `openTcpTransport`. */
 export interface TcpTransport extends SecureTransport {

@@ -1,7 +1,7 @@
-import { checkOptionKeys } from '../../base/core/options.js';
-import { checkUdpOptions, DATAGRAM_KEYS, type UdpTransportOptions } from './udp/options.js';
-import { bindSocket } from './udp/socket.js';
-import { UdpNode, type UdpTransport } from './udp/transport.js';
+import { checkOptionKeys } from '../../base/core/options.ts';
+import { checkUdpOptions, DATAGRAM_KEYS, type UdpTransportOptions } from './udp/options.ts';
+import { bindSocket } from './udp/socket.ts';
+import { UdpNode, type UdpTransport } from './udp/transport.ts';
 
 /**
  * Opens a UDP transport. Resolves as soon as it listens.

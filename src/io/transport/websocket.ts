@@ -1,9 +1,9 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { DialingNode, type StreamTransport } from './stream/node.js';
-import { checkStreamOptions, STREAM_KEYS, type StreamTransportOptions } from './stream/options.js';
-import { checkUrl, PING_INTERVAL_MS } from './websocket/address.js';
-import { dialPlatform, type WebSocketConstructor } from './websocket/platform-stream.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { DialingNode, type StreamTransport } from './stream/node.ts';
+import { checkStreamOptions, STREAM_KEYS, type StreamTransportOptions } from './stream/options.ts';
+import { checkUrl, PING_INTERVAL_MS } from './websocket/address.ts';
+import { dialPlatform, type WebSocketConstructor } from './websocket/platform-stream.ts';
 
 /** Options of {@link openWebSocketTransport}. */
 export interface WebSocketTransportOptions extends StreamTransportOptions {

@@ -1,5 +1,5 @@
-import { checkPortOptions, type PortTransportOptions } from './worker/options.js';
-import { PortNode, type PortTransport } from './worker/transport.js';
+import { checkPortOptions, type PortTransportOptions } from './worker/options.ts';
+import { PortNode, type PortTransport } from './worker/transport.ts';
 
 /**
  * Opens a transport that reaches peers through message ports: a `MessagePort`, a `Worker`, `parentPort`, or a worker's

@@ -1,25 +1,25 @@
-import { sizeOf } from '../../base/codec/plain-size.js';
-import { callListeners } from '../../base/core/call-listener.js';
-import type { Clock } from '../../base/core/clock.js';
-import type { Codec } from '../../base/core/codec.js';
-import { copyData } from '../../base/core/copy-data.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import type { FixedMembers, ListedMember } from '../../base/core/members.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { resolveOnError, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
-import { checkClock, systemClock } from '../../base/core/system.js';
-import type { Channel, Transport } from '../../base/core/transport.js';
-import { ChannelDriver, type NodeStatus } from '../../io/driver/channel-driver.js';
-import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
-import { emitFailure } from '../../io/driver/node-events.js';
-import { checkFixedMembers, MemberList } from '../../traffic/members/member-list.js';
-import { isMemberSource, type Members } from '../../traffic/members/member-source.js';
-import { PeerWaits } from '../../traffic/members/peer-waits.js';
-import { ChangingGroupMachine, type GroupCommand } from './changing-group.js';
-import { DEFAULT_MAX_BUFFERED, type BroadcastOptions } from './machine.js';
-import { parseMessage, type BroadcastMessage } from './messages.js';
-import { initialState, type BroadcastOutput, type BroadcastState } from './state.js';
+import { sizeOf } from '../../base/codec/plain-size.ts';
+import { callListeners } from '../../base/core/call-listener.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import { copyData } from '../../base/core/copy-data.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import type { FixedMembers, ListedMember } from '../../base/core/members.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { resolveOnError, reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { checkClock, systemClock } from '../../base/core/system.ts';
+import type { Channel, Transport } from '../../base/core/transport.ts';
+import { ChannelDriver, type NodeStatus } from '../../io/driver/channel-driver.ts';
+import { Emitter, type NodeEmitter } from '../../io/driver/emitter.ts';
+import { emitFailure } from '../../io/driver/node-events.ts';
+import { checkFixedMembers, MemberList } from '../../traffic/members/member-list.ts';
+import { isMemberSource, type Members } from '../../traffic/members/member-source.ts';
+import { PeerWaits } from '../../traffic/members/peer-waits.ts';
+import { ChangingGroupMachine, type GroupCommand } from './changing-group.ts';
+import { DEFAULT_MAX_BUFFERED, type BroadcastOptions } from './machine.ts';
+import { parseMessage, type BroadcastMessage } from './messages.ts';
+import { initialState, type BroadcastOutput, type BroadcastState } from './state.ts';
 
 /** Options of a {@link CausalBroadcast}. */
 export interface CausalBroadcastOptions extends BroadcastOptions, ReportOptions {

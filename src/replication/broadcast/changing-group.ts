@@ -5,13 +5,13 @@
  * causal dependencies, and a `run` is a member's incarnation number. The first `seen` message between two members is
  * their handshake, and its `first` is the sequence number at which the receiver should start.
  */
-import { mergeVectors, type VersionVector } from '../../base/clock/vector.js';
-import { evictOldest } from '../../base/collections/evict.js';
-import type { Input } from '../../base/core/machine.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { CausalBroadcastMachine, GIVE_UP_AFTER_MS, type BroadcastOptions } from './machine.js';
-import type { BroadcastMessage } from './messages.js';
-import type { BroadcastCommand, BroadcastState } from './state.js';
+import { mergeVectors, type VersionVector } from '../../base/clock/vector.ts';
+import { evictOldest } from '../../base/collections/evict.ts';
+import type { Input } from '../../base/core/machine.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { CausalBroadcastMachine, GIVE_UP_AFTER_MS, type BroadcastOptions } from './machine.ts';
+import type { BroadcastMessage } from './messages.ts';
+import type { BroadcastCommand, BroadcastState } from './state.ts';
 
 /** The maximum number of processes outside the member list that are tracked at once. */
 const MAX_UNLISTED = 100;

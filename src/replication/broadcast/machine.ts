@@ -4,12 +4,12 @@
  * each side announces the sequence number (`first`) from which the other should receive its values. Values that arrive
  * out of order are buffered in `early`, and delivered values stay in `kept` for retransmission.
  */
-import { mergeVectors, pruneVector, type VersionVector } from '../../base/clock/vector.js';
-import { BaseMachine } from '../../base/core/base-machine.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkNumber, checkOptions } from '../../base/core/options.js';
-import type { BroadcastMessage, BroadcastMissing, BroadcastSeen, BroadcastValue } from './messages.js';
-import type { BroadcastCommand, BroadcastOutput, BroadcastState } from './state.js';
+import { mergeVectors, pruneVector, type VersionVector } from '../../base/clock/vector.ts';
+import { BaseMachine } from '../../base/core/base-machine.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import type { BroadcastMessage, BroadcastMissing, BroadcastSeen, BroadcastValue } from './messages.ts';
+import type { BroadcastCommand, BroadcastOutput, BroadcastState } from './state.ts';
 
 /** The default of `giveUpAfterMs`. */
 export const GIVE_UP_AFTER_MS = 10_000;

@@ -1,6 +1,6 @@
-import { isVersionVector, type VersionVector } from '../../base/clock/vector.js';
-import { isNodeId, type NodeId } from '../../base/core/node-id.js';
-import { isCount } from '../../base/core/parsing.js';
+import { isVersionVector, type VersionVector } from '../../base/clock/vector.ts';
+import { isNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { isCount } from '../../base/core/parsing.ts';
 
 /** A value that one member sent to all. Any member may forward it to a member that lacks it. @group Machine */
 export interface BroadcastValue {

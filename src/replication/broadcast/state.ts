@@ -1,6 +1,6 @@
-import type { VersionVector } from '../../base/clock/vector.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { BroadcastValue } from './messages.js';
+import type { VersionVector } from '../../base/clock/vector.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { BroadcastValue } from './messages.ts';
 
 /** What the host asks of a {@link CausalBroadcastMachine}. @group Machine */
 export type BroadcastCommand =

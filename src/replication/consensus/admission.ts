@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/core/node-id.js';
+import type { NodeId } from '../../base/core/node-id.ts';
 
 /*
  * A member that lost its journal has forgotten its promises, votes and acknowledgements, and must not take part as if

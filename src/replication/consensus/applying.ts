@@ -1,4 +1,4 @@
-import type { LogMachineState } from './state.js';
+import type { LogMachineState } from './state.ts';
 
 /** The protocol-specific parts of {@link ApplyRules}. */
 export interface ApplyProtocol<Node, Entry> {

@@ -1,7 +1,7 @@
 /** Small parsers from which the consensus protocols build the validation of their incoming messages. */
-import { isBytes } from '../../base/core/bytes.js';
-import { isNodeId, type NodeId } from '../../base/core/node-id.js';
-import { isCount, isIdentity } from '../../base/core/parsing.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import { isNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { isCount, isIdentity } from '../../base/core/parsing.ts';
 
 /** Returns an untrusted value if it is valid, else `undefined`. Objects are copied, without unknown fields. */
 export type Parse<Value> = (value: unknown) => Value | undefined;

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { isCount } from '../../base/core/parsing.js';
-import type { MarkerState } from '../log/markers.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { isCount } from '../../base/core/parsing.ts';
+import type { MarkerState } from '../log/markers.ts';
 
 /*
  * A new member may join under the id of a removed member. While the new member catches up, its log lists that id as a

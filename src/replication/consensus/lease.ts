@@ -1,4 +1,4 @@
-import type { ReadContext } from './reading.js';
+import type { ReadContext } from './reading.ts';
 
 /*
  * Lease reads (Ongaro's thesis, section 6.4.1). After hearing from a leader, a member gives no other server a vote or a

@@ -2,12 +2,12 @@
  * The parts of the wire format that all consensus protocols share: the choice between binary and MessagePack, the
  * cluster id prefix, and the encoding of entries.
  */
-import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
-import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { copyBytes } from '../../base/core/bytes.js';
-import type { Codec } from '../../base/core/codec.js';
-import { MalformedError } from '../../base/core/errors.js';
-import type { Stamped } from '../log/cluster-gate.js';
+import { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
+import { copyBytes } from '../../base/core/bytes.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import { MalformedError } from '../../base/core/errors.ts';
+import type { Stamped } from '../log/cluster-gate.ts';
 
 const MIN_MSGPACK_BYTE = 0x80;
 /**

@@ -2,13 +2,13 @@
  * Keeps a node from running on a log that a different consensus protocol wrote. A journal can hold several logs, each
  * in a named group.
  */
-import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { MalformedError, QuorateError } from '../../base/core/errors.js';
-import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { warn, type LogOptions } from '../../base/core/report.js';
-import { runningGroupsOf } from '../log/running-logs.js';
-import { recoverLog, type RecoveryOptions } from '../log/snapshot-header.js';
-import { PROTOCOLS, type ProtocolName } from './leader-log/protocol.js';
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
+import { MalformedError, QuorateError } from '../../base/core/errors.ts';
+import type { Journal, JournalRecord } from '../../base/core/journal.ts';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import { runningGroupsOf } from '../log/running-logs.ts';
+import { recoverLog, type RecoveryOptions } from '../log/snapshot-header.ts';
+import { PROTOCOLS, type ProtocolName } from './leader-log/protocol.ts';
 
 /** The protocols that keep a log in a journal. A protocol's default group is its name in lower case. */
 type LogProtocol = ProtocolName | 'Multi-Paxos';

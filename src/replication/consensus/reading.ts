@@ -2,7 +2,7 @@
  * The state of linearizable reads. The leader confirms a read once a quorum answers a later round of heartbeats, or at
  * once while it holds a lease. Other nodes ask the leader to confirm their reads.
  */
-import type { NodeId } from '../../base/core/node-id.js';
+import type { NodeId } from '../../base/core/node-id.ts';
 
 /**
  * The pending reads of a replicated log's machine, and the leader's read lease.

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { extendLease } from './lease.js';
-import type { PendingRead, ReadContext } from './reading.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { extendLease } from './lease.ts';
+import type { PendingRead, ReadContext } from './reading.ts';
 
 /** A follower's request for the log index from which its reads are linearizable. */
 interface ReadIndexRequest {

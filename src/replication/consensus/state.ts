@@ -1,7 +1,7 @@
-import type { RandomState } from '../../base/core/random.js';
-import type { Identities } from './admission.js';
-import type { TermHistory } from './history.js';
-import type { ReadingState } from './reading.js';
+import type { RandomState } from '../../base/core/random.ts';
+import type { Identities } from './admission.ts';
+import type { TermHistory } from './history.ts';
+import type { ReadingState } from './reading.ts';
 
 /**
  * The state shared by the machines of all replicated logs. Each protocol builds its state as one object literal,

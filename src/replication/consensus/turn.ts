@@ -2,8 +2,8 @@
  * A turn is a batch of inputs to a protocol machine, after which the host collects the effects with `take`. These
  * helpers dispatch the inputs and accumulate the effects.
  */
-import { NOTHING, type Decision, type Effects, type Input, type Outgoing } from '../../base/core/machine.js';
-import type { NodeId } from '../../base/core/node-id.js';
+import { NOTHING, type Decision, type Effects, type Input, type Outgoing } from '../../base/core/machine.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
 
 /**
  * A protocol's handler for each kind of machine input: messages, commands, completed writes, connection changes and

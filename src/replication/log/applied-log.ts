@@ -2,20 +2,20 @@
  * Connects a consensus protocol to the application's state machine: applies committed entries in batches, and resolves
  * the proposals and reads that wait for them.
  */
-import { checkBytes, compactBytes } from '../../base/core/bytes.js';
-import type { Clock } from '../../base/core/clock.js';
-import type { QuorateError } from '../../base/core/errors.js';
-import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
-import { soon } from '../../base/waiting/index.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { trace, traced } from '../../io/requests/traced.js';
-import { applyError, tooLargeError } from './log-errors.js';
-import type { LogMachineCommand } from './log-machine.js';
-import { PendingReads } from './pending-reads.js';
-import { PendingRequests, type ChangeCommand } from './pending-requests.js';
-import { Proposals } from './proposals.js';
-import { SerialQueue } from './serial-queue.js';
-import { applyTo, runCheckCommand, requireResults, type CommittedCommand, type StateMachine } from './state-machine.js';
+import { checkBytes, compactBytes } from '../../base/core/bytes.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import type { QuorateError } from '../../base/core/errors.ts';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.ts';
+import { soon } from '../../base/waiting/index.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { trace, traced } from '../../io/requests/traced.ts';
+import { applyError, tooLargeError } from './log-errors.ts';
+import type { LogMachineCommand } from './log-machine.ts';
+import { PendingReads } from './pending-reads.ts';
+import { PendingRequests, type ChangeCommand } from './pending-requests.ts';
+import { Proposals } from './proposals.ts';
+import { SerialQueue } from './serial-queue.ts';
+import { applyTo, runCheckCommand, requireResults, type CommittedCommand, type StateMachine } from './state-machine.ts';
 
 /** The maximum number of entries per `apply` call. A committed batch of small entries may have ten thousand. */
 const MAX_BATCH_ENTRIES = 1000;

@@ -1,6 +1,6 @@
 /** Follows the members that catch up from a snapshot: through the transfer, the restore and the entries after it. */
-import type { NodeId } from '../../base/core/node-id.js';
-import type { FollowerPosition, ProtocolDiagnostics } from './problems.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { FollowerPosition, ProtocolDiagnostics } from './problems.ts';
 
 /**
  * A follower that has needed this many of the leader's snapshots in a row is "outpaced": the leader compacts its log

@@ -3,15 +3,15 @@
  * is only proposed, or 0 if it has none yet. An `introduction` is the message that initial members exchange during
  * bootstrap.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Report } from '../../base/core/report.js';
-import { MemberListCheck, type MemberListCheckOptions, type OptionCheck } from '../../io/driver/member-list-check.js';
-import { idsOf, type Member } from '../../io/driver/members.js';
-import { ClusterId, formatClusterId, type ClusterIdOptions, type ClusterStamp } from './cluster-id.js';
-import { seeRecoveryGuide } from './log-errors.js';
-import type { MemberProblem } from './problems.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Report } from '../../base/core/report.ts';
+import { MemberListCheck, type MemberListCheckOptions, type OptionCheck } from '../../io/driver/member-list-check.ts';
+import { idsOf, type Member } from '../../io/driver/members.ts';
+import { ClusterId, formatClusterId, type ClusterIdOptions, type ClusterStamp } from './cluster-id.ts';
+import { seeRecoveryGuide } from './log-errors.ts';
+import type { MemberProblem } from './problems.ts';
 
 /** The fields that a {@link ClusterGate} adds to a message. Compatibility: versions up to 0.2.0 ignore them. */
 export interface Stamped {

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { clusterIdMarker, type MarkerState } from './markers.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { clusterIdMarker, type MarkerState } from './markers.ts';
 
-export { CLUSTER_ID_KEY } from './markers.js';
+export { CLUSTER_ID_KEY } from './markers.ts';
 
 /*
  * A cluster has a random id, because two clusters can have the same name and the same members. A leader proposes the id

@@ -2,16 +2,16 @@
  * Cluster id checks for requests and responses, so that a caller never talks to a different cluster that reuses the
  * same addresses.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { isInstance } from '../../base/core/copies.js';
-import { QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Report } from '../../base/core/report.js';
-import type { CalledCluster } from '../../io/requests/request-envelope.js';
-import { ChannelRequests, type Requests } from '../../io/requests/request.js';
-import { formatClusterId } from './cluster-id.js';
-import { seeRecoveryGuide } from './log-errors.js';
-import { internalsOf } from './node-internals.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { isInstance } from '../../base/core/copies.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Report } from '../../base/core/report.ts';
+import type { CalledCluster } from '../../io/requests/request-envelope.ts';
+import { ChannelRequests, type Requests } from '../../io/requests/request.ts';
+import { formatClusterId } from './cluster-id.ts';
+import { seeRecoveryGuide } from './log-errors.ts';
+import { internalsOf } from './node-internals.ts';
 
 /**
  * Makes a request server include its cluster id in each response, and reject requests that expect a different cluster

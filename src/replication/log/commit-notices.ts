@@ -2,9 +2,9 @@
  * Reduces the number of messages that a busy leader sends, by briefly holding back commit index updates that the next
  * append would carry anyway.
  */
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { soon } from '../../base/waiting/index.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { soon } from '../../base/waiting/index.ts';
 
 /** How long a commit notice, a message that only announces a new commit index, may be delayed, in milliseconds. */
 const MAX_DELAY_MS = 2;

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { rejoinRemedy } from './log-errors.js';
-import type { MemberProblem } from './problems.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { rejoinRemedy } from './log-errors.ts';
+import type { MemberProblem } from './problems.ts';
 
 /*
  * The consensus protocols assume that a journal never loses acknowledged entries. That fails if, for example, a member

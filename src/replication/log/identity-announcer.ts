@@ -1,6 +1,6 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { trySend, type Channel } from '../../base/core/transport.js';
-import { idsOf, type Member } from '../../io/driver/members.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { trySend, type Channel } from '../../base/core/transport.ts';
+import { idsOf, type Member } from '../../io/driver/members.ts';
 
 /**
  * The placeholder journal identity of a member that joined later. It never equals an initial member's random identity.

@@ -1,6 +1,6 @@
-import { warn, type LogOptions } from '../../base/core/report.js';
-import type { Transport } from '../../base/core/transport.js';
-import { idsOf, type Member } from '../../io/driver/members.js';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { idsOf, type Member } from '../../io/driver/members.ts';
 
 interface WatchedNode extends LogOptions {
   readonly transport: Transport;

@@ -1,6 +1,6 @@
 /** Limits how often a member starts to receive a snapshot. */
-import type { Clock } from '../../base/core/clock.js';
-import { exponentialMs } from '../../base/waiting/back-off.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { exponentialMs } from '../../base/waiting/back-off.ts';
 
 /** The longest backoff, in election timeouts. */
 const MAX_BACKOFF_TIMEOUTS = 30;

@@ -1,5 +1,5 @@
 /** Records a leader's traffic with each follower, as evidence for why a follower makes no progress. */
-import type { NodeId } from '../../base/core/node-id.js';
+import type { NodeId } from '../../base/core/node-id.ts';
 
 /** A link is reliable if the follower answers at least this share of the heartbeats between two checks. */
 const RELIABLE_SHARE = 0.75;

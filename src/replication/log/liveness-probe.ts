@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/core/clock.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { watchTimeout } from '../../base/waiting/index.js';
-import type { RoundExtractors } from './round-trips.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { watchTimeout } from '../../base/waiting/index.ts';
+import type { RoundExtractors } from './round-trips.ts';
 
 interface PendingProbe {
   /** The heartbeat rounds that were sent since the probe began. */

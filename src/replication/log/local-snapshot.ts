@@ -2,14 +2,14 @@
  * Takes a snapshot of the local state machine. A snapshot that later commands could change is copied into a buffer
  * while commands wait, and the journal reads from that buffer. A frozen snapshot is streamed directly.
  */
-import { copyBytes } from '../../base/core/bytes.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { QuorateError } from '../../base/core/errors.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import { systemClock } from '../../base/core/system.js';
-import { Interruptible, onDeadline, optionalSleep, soon } from '../../base/waiting/index.js';
-import { checkChunk, iteratorOf, type Chunks } from './snapshot-contract.js';
-import { SnapshotPacer } from './snapshot-pacer.js';
+import { copyBytes } from '../../base/core/bytes.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import { systemClock } from '../../base/core/system.ts';
+import { Interruptible, onDeadline, optionalSleep, soon } from '../../base/waiting/index.ts';
+import { checkChunk, iteratorOf, type Chunks } from './snapshot-contract.ts';
+import { SnapshotPacer } from './snapshot-pacer.ts';
 
 /**
  * The maximum size of the chunks that are copied but not yet written to the journal. The last chunk may exceed the

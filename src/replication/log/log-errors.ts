@@ -1,10 +1,10 @@
-import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { isError } from '../../base/core/reason.js';
-import { MAX_MEMBERS } from '../../io/driver/members.js';
-import type { Refusal } from './log-machine.js';
-import type { MemberProblem } from './problems.js';
-import type { CommittedCommand } from './state-machine.js';
+import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { isError } from '../../base/core/reason.ts';
+import { MAX_MEMBERS } from '../../io/driver/members.ts';
+import type { Refusal } from './log-machine.ts';
+import type { MemberProblem } from './problems.ts';
+import type { CommittedCommand } from './state-machine.ts';
 
 /** This node is not the leader. Code `not-leader`. The request had no effect: send it to `leader`, if that is known. */
 export class NotLeaderError extends QuorateError {

@@ -1,18 +1,18 @@
-import type { JournalRecord } from '../../base/core/journal.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { ChannelDriverOptions } from '../../io/driver/channel-driver.js';
-import type { Member } from '../../io/driver/members.js';
-import type { AppliedLogOptions } from './applied-log.js';
-import type { SenderChecks } from './cluster-gate.js';
-import type { CommitRole } from './commit-notices.js';
-import type { SentData } from './link-watch.js';
-import type { LogMachineCommand } from './log-machine.js';
-import type { ResolvedLogNodeOptions } from './log-options.js';
-import type { LogWrites } from './log-writes.js';
-import type { ProtocolMembers } from './member-changes.js';
-import type { RoundExtractors } from './round-trips.js';
-import type { SnapshotTakingOptions } from './snapshot-taking.js';
-import type { DivergenceChecks } from './divergence-detector.js';
+import type { JournalRecord } from '../../base/core/journal.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { ChannelDriverOptions } from '../../io/driver/channel-driver.ts';
+import type { Member } from '../../io/driver/members.ts';
+import type { AppliedLogOptions } from './applied-log.ts';
+import type { SenderChecks } from './cluster-gate.ts';
+import type { CommitRole } from './commit-notices.ts';
+import type { SentData } from './link-watch.ts';
+import type { LogMachineCommand } from './log-machine.ts';
+import type { ResolvedLogNodeOptions } from './log-options.ts';
+import type { LogWrites } from './log-writes.ts';
+import type { ProtocolMembers } from './member-changes.ts';
+import type { RoundExtractors } from './round-trips.ts';
+import type { SnapshotTakingOptions } from './snapshot-taking.ts';
+import type { DivergenceChecks } from './divergence-detector.ts';
 
 /** The node's `emit` method, for the events that the host emits. */
 interface HostEventEmitter {

@@ -1,48 +1,48 @@
-import { checkBytes, copyBytes } from '../../base/core/bytes.js';
-import { QuorateError, isQuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { reporter, type Report } from '../../base/core/report.js';
-import { trySend } from '../../base/core/transport.js';
-import { linkAbort, sleepInBackground, holdProcessUntil } from '../../base/waiting/index.js';
-import { ChannelDriver } from '../../io/driver/channel-driver.js';
-import { maxPayloadBytes } from '../../io/driver/group.js';
-import { MemberAddresses } from '../../io/driver/member-addresses.js';
-import { idsOf } from '../../io/driver/members.js';
-import { isExpectedError, callListeners } from '../../io/driver/node-events.js';
-import type { EndpointSource } from '../../traffic/members/member-source.js';
-import { Sources } from '../../traffic/members/sources.js';
-import { AppliedLog, type AnyEntry } from './applied-log.js';
-import { ClusterGate } from './cluster-gate.js';
-import { CommitNotices } from './commit-notices.js';
-import { watchIgnoredMembers } from './ignored-members.js';
-import { InstallBackoff } from './install-backoff.js';
-import { divergedError, journalLostError, lostChangeError, refusedError, tooLargeEntryError } from './log-errors.js';
-import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
-import { storeLastCommit, storeWrites } from './log-writes.js';
-import { MemberChanges } from './member-changes.js';
-import { MessageLimits } from './message-limits.js';
-import { notifyNodeFailure } from './node-failure.js';
-import { internalsOf } from './node-internals.js';
-import { isOnlyVoter, waitForOpenToReturn } from './only-voter.js';
-import { ProblemWatch } from './problem-watch.js';
-import { failureProblem, type AdmissionState, type MemberProblem } from './problems.js';
-import { waitUntilReady, type ReadyOptions } from './ready.js';
+import { checkBytes, copyBytes } from '../../base/core/bytes.ts';
+import { QuorateError, isQuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { reporter, type Report } from '../../base/core/report.ts';
+import { trySend } from '../../base/core/transport.ts';
+import { linkAbort, sleepInBackground, holdProcessUntil } from '../../base/waiting/index.ts';
+import { ChannelDriver } from '../../io/driver/channel-driver.ts';
+import { maxPayloadBytes } from '../../io/driver/group.ts';
+import { MemberAddresses } from '../../io/driver/member-addresses.ts';
+import { idsOf } from '../../io/driver/members.ts';
+import { isExpectedError, callListeners } from '../../io/driver/node-events.ts';
+import type { EndpointSource } from '../../traffic/members/member-source.ts';
+import { Sources } from '../../traffic/members/sources.ts';
+import { AppliedLog, type AnyEntry } from './applied-log.ts';
+import { ClusterGate } from './cluster-gate.ts';
+import { CommitNotices } from './commit-notices.ts';
+import { watchIgnoredMembers } from './ignored-members.ts';
+import { InstallBackoff } from './install-backoff.ts';
+import { divergedError, journalLostError, lostChangeError, refusedError, tooLargeEntryError } from './log-errors.ts';
+import type { LogMachineCommand, LogMachineOutput } from './log-machine.ts';
+import { storeLastCommit, storeWrites } from './log-writes.ts';
+import { MemberChanges } from './member-changes.ts';
+import { MessageLimits } from './message-limits.ts';
+import { notifyNodeFailure } from './node-failure.ts';
+import { internalsOf } from './node-internals.ts';
+import { isOnlyVoter, waitForOpenToReturn } from './only-voter.ts';
+import { ProblemWatch } from './problem-watch.ts';
+import { failureProblem, type AdmissionState, type MemberProblem } from './problems.ts';
+import { waitUntilReady, type ReadyOptions } from './ready.ts';
 import type {
   ChangeMembersOptions,
   LogLimits,
   LogNodeMetrics,
   LogNodeStatus,
   MembershipRequest,
-} from './replicated-log.js';
-import { LivenessProbe } from './liveness-probe.js';
-import { RoundTrips } from './round-trips.js';
-import { runningGroupsOf } from './running-logs.js';
-import { routeWrapperProposals, type ProposingNode } from './snapshot-contract.js';
-import { SnapshotTaking, type StoredSnapshot } from './snapshot-taking.js';
-import type { MembershipManager } from './membership-manager.js';
-import { DivergenceDetector } from './divergence-detector.js';
-import type { LogHostOptions } from './log-host-options.js';
-import { openMemberSource, type LogEndpointsOptions } from './member-sources.js';
+} from './replicated-log.ts';
+import { LivenessProbe } from './liveness-probe.ts';
+import { RoundTrips } from './round-trips.ts';
+import { runningGroupsOf } from './running-logs.ts';
+import { routeWrapperProposals, type ProposingNode } from './snapshot-contract.ts';
+import { SnapshotTaking, type StoredSnapshot } from './snapshot-taking.ts';
+import type { MembershipManager } from './membership-manager.ts';
+import { DivergenceDetector } from './divergence-detector.ts';
+import type { LogHostOptions } from './log-host-options.ts';
+import { openMemberSource, type LogEndpointsOptions } from './member-sources.ts';
 
 /** The fields of the status that come from the host, not from the machine. */
 export type HostStatus = Pick<

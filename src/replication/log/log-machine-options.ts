@@ -1,6 +1,6 @@
-import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { checkBoolean, checkNumber, type NumberRange, defaultUpTo } from '../../base/core/options.js';
-import { ELECTION_TIMEOUT_MS } from './log-options.js';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { checkBoolean, checkNumber, type NumberRange, defaultUpTo } from '../../base/core/options.ts';
+import { ELECTION_TIMEOUT_MS } from './log-options.ts';
 
 /** The options that the machines of all replicated logs share. */
 export interface LogMachineOptions {

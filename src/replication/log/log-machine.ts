@@ -2,8 +2,8 @@
  * The commands and outputs that all replicated logs share. The machine is the consensus protocol without I/O. Its host
  * does the I/O: it submits commands, and acts on the outputs.
  */
-import type { NodeId } from '../../base/core/node-id.js';
-import type { MembershipChange } from './replicated-log.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { MembershipChange } from './replicated-log.ts';
 
 /**
  * The commands that the host gives the machine of a replicated log, including the host's answers to the machine's

@@ -1,12 +1,12 @@
-import type { FixedMembers } from '../../base/core/members.js';
-import { checkBoolean, checkNumber } from '../../base/core/options.js';
-import type { ReportOptions } from '../../base/core/report.js';
-import { checkStateMachine } from '../../io/driver/check-methods.js';
-import { newIdentity } from '../../io/driver/group.js';
-import type { Member } from '../../io/driver/members.js';
-import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../io/driver/node-options.js';
-import { routeWrapperWarnings } from './snapshot-contract.js';
-import type { AnyStateMachine, StateMachine } from './state-machine.js';
+import type { FixedMembers } from '../../base/core/members.ts';
+import { checkBoolean, checkNumber } from '../../base/core/options.ts';
+import type { ReportOptions } from '../../base/core/report.ts';
+import { checkStateMachine } from '../../io/driver/check-methods.ts';
+import { newIdentity } from '../../io/driver/group.ts';
+import type { Member } from '../../io/driver/members.ts';
+import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../io/driver/node-options.ts';
+import { routeWrapperWarnings } from './snapshot-contract.ts';
+import type { AnyStateMachine, StateMachine } from './state-machine.ts';
 
 /**
  * The default `electionTimeoutMs` of every protocol. The default call timeout, heartbeat interval and `stalledWriteMs`

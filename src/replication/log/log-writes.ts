@@ -1,5 +1,5 @@
-import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { appendRecords } from '../../io/driver/append-records.js';
+import type { Journal, JournalRecord } from '../../base/core/journal.ts';
+import { appendRecords } from '../../io/driver/append-records.ts';
 
 /** Where and how the node of a log writes its records. */
 export interface LogWrites<Write> {

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/core/node-id.js';
+import type { NodeId } from '../../base/core/node-id.ts';
 
 /*
  * Markers are small items of a member's durable metadata. They are stored as strings under special keys of

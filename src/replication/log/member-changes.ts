@@ -2,18 +2,18 @@
  * Checks a membership change before the protocol runs it. The leader probes which members are alive, and refuses a
  * change that would leave the cluster without a quorum.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { LogOptions } from '../../base/core/report.js';
-import type { Transport } from '../../base/core/transport.js';
-import { checkSignal, linkAbort, onDeadline, holdProcessUntil } from '../../base/waiting/index.js';
-import { idsOf } from '../../io/driver/members.js';
-import { checkCallOptions } from '../../io/requests/call-options.js';
-import { changeInProgressError, noLiveMajorityError, NotLeaderError, silentVoterError } from './log-errors.js';
-import { checkChange, isReachable, targetOf, type Membership } from './membership.js';
-import type { MemberProblem, ProtocolDiagnostics } from './problems.js';
-import type { ChangeMembersOptions, MembershipChange, MembershipRequest } from './replicated-log.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { LogOptions } from '../../base/core/report.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { checkSignal, linkAbort, onDeadline, holdProcessUntil } from '../../base/waiting/index.ts';
+import { idsOf } from '../../io/driver/members.ts';
+import { checkCallOptions } from '../../io/requests/call-options.ts';
+import { changeInProgressError, noLiveMajorityError, NotLeaderError, silentVoterError } from './log-errors.ts';
+import { checkChange, isReachable, targetOf, type Membership } from './membership.ts';
+import type { MemberProblem, ProtocolDiagnostics } from './problems.ts';
+import type { ChangeMembersOptions, MembershipChange, MembershipRequest } from './replicated-log.ts';
 
 /** How many times per `callTimeoutMs` a pending change checks whether a new voter has stopped responding. */
 const CHECKS_PER_TIMEOUT = 10;

@@ -1,10 +1,10 @@
-import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import type { LogOptions } from '../../base/core/report.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Member } from '../../io/driver/members.js';
-import type { EndpointSource, SourceOptions } from '../../traffic/members/member-source.js';
-import { toEndpoints, type Sources } from '../../traffic/members/sources.js';
-import type { Endpoint } from '../../traffic/members/endpoint.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import type { LogOptions } from '../../base/core/report.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Member } from '../../io/driver/members.ts';
+import type { EndpointSource, SourceOptions } from '../../traffic/members/member-source.ts';
+import { toEndpoints, type Sources } from '../../traffic/members/sources.ts';
+import type { Endpoint } from '../../traffic/members/endpoint.ts';
 
 /** Options of {@link LogNode.endpoints}. */
 export interface LogEndpointsOptions extends SourceOptions {

@@ -1,4 +1,4 @@
-import type { MemberProblem } from './problems.js';
+import type { MemberProblem } from './problems.ts';
 
 /**
  * The interface of a component that changes a replicated log's members automatically. A node consults it to decide

@@ -1,8 +1,8 @@
 /** Validates membership changes, and computes the steps from the current members to the requested ones. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { checkList, checkOptions } from '../../base/core/options.js';
-import type { Transport } from '../../base/core/transport.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { checkList, checkOptions } from '../../base/core/options.ts';
+import type { Transport } from '../../base/core/transport.ts';
 import {
   checkMember,
   idsOf,
@@ -11,8 +11,8 @@ import {
   parseMembers,
   sameMembers,
   type Member,
-} from '../../io/driver/members.js';
-import type { MembershipChange, MembershipRequest } from './replicated-log.js';
+} from '../../io/driver/members.ts';
+import type { MembershipChange, MembershipRequest } from './replicated-log.ts';
 
 /** The voters and the learners, each in ascending order of id. */
 export interface Membership {

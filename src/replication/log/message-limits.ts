@@ -1,14 +1,14 @@
 /** Keeps a leader's messages within the size that each member's transport can carry. */
-import { isBytes } from '../../base/core/bytes.js';
-import type { Clock } from '../../base/core/clock.js';
-import type { QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Channel } from '../../base/core/transport.js';
-import { advisedPayloadBytes, maxPayloadBytes, describeSizeLimit } from '../../io/driver/group.js';
-import { idsOf, type Member } from '../../io/driver/members.js';
-import { oversizedError, replacedError } from './log-errors.js';
-import type { LogMachineCommand } from './log-machine.js';
-import type { ProtocolDiagnostics } from './problems.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import type { QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Channel } from '../../base/core/transport.ts';
+import { advisedPayloadBytes, maxPayloadBytes, describeSizeLimit } from '../../io/driver/group.ts';
+import { idsOf, type Member } from '../../io/driver/members.ts';
+import { oversizedError, replacedError } from './log-errors.ts';
+import type { LogMachineCommand } from './log-machine.ts';
+import type { ProtocolDiagnostics } from './problems.ts';
 
 /**
  * How long to remember that a message was rejected as too large. Then that size is tried again, in case the limit was

@@ -1,4 +1,4 @@
-import { internalsOf } from './node-internals.js';
+import { internalsOf } from './node-internals.ts';
 
 /**
  * Registers an internal listener for a node's failure. Listening to the `failed` event instead would mark the error as

@@ -1,6 +1,6 @@
-import { sharedSymbol } from '../../base/core/copies.js';
-import type { ClusterId } from './cluster-id.js';
-import type { MemberProblem } from './problems.js';
+import { sharedSymbol } from '../../base/core/copies.ts';
+import type { ClusterId } from './cluster-id.ts';
+import type { MemberProblem } from './problems.ts';
 
 /** The used and the total bytes of a volume. */
 export interface DiskUsage {

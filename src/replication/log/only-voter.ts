@@ -1,5 +1,5 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import type { ProtocolDiagnostics } from './problems.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { ProtocolDiagnostics } from './problems.ts';
 
 /**
  * The number of microtasks to wait so that all nested async `open` calls have returned. It must stay below the number

@@ -1,8 +1,8 @@
-import { EventQueue } from '../../base/collections/event-queue.js';
-import type { Clock } from '../../base/core/clock.js';
-import { OverloadedError, type QuorateError } from '../../base/core/errors.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls.js';
+import { EventQueue } from '../../base/collections/event-queue.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { OverloadedError, type QuorateError } from '../../base/core/errors.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls.ts';
 
 /** Options of {@link PendingReads}. @group Inner */
 export interface PendingReadsOptions {

@@ -1,9 +1,9 @@
-import type { QuorateError } from '../../base/core/errors.js';
-import { checkSignal, onAbort } from '../../base/waiting/index.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { openCall, type OpenCall } from '../../io/requests/open-calls.js';
-import type { LogMachineCommand } from './log-machine.js';
-import type { MembershipChange } from './replicated-log.js';
+import type { QuorateError } from '../../base/core/errors.ts';
+import { checkSignal, onAbort } from '../../base/waiting/index.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { openCall, type OpenCall } from '../../io/requests/open-calls.ts';
+import type { LogMachineCommand } from './log-machine.ts';
+import type { MembershipChange } from './replicated-log.ts';
 
 /** The commands for changing members, which the machines of all replicated logs accept. @group Inner */
 export type ChangeCommand = Extract<LogMachineCommand<never>, { type: 'changeMembers' | 'cancelChange' }>;

@@ -1,12 +1,12 @@
 /** Produces the `problems` list of a log node's status, and detects followers that are stuck. */
-import type { Clock } from '../../base/core/clock.js';
-import { QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Report } from '../../base/core/report.js';
-import type { Transport } from '../../base/core/transport.js';
-import type { Member } from '../../io/driver/members.js';
-import { CatchUps } from './catch-ups.js';
-import { LinkWatch, reliableChecksOf } from './link-watch.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Report } from '../../base/core/report.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import type { Member } from '../../io/driver/members.ts';
+import { CatchUps } from './catch-ups.ts';
+import { LinkWatch, reliableChecksOf } from './link-watch.ts';
 import {
   findProblems,
   stuckProblem,
@@ -15,7 +15,7 @@ import {
   type FollowerPosition,
   type ProtocolDiagnostics,
   type StuckFollower,
-} from './problems.js';
+} from './problems.ts';
 
 /** A follower counts as stuck after this many checks in which it responded but made no progress. */
 const STUCK_CHECKS = 5;

@@ -1,9 +1,9 @@
 /** Diagnoses why a node or its cluster does not work, and words each problem with a remedy for the operator. */
-import { isQuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { PeerProblemReason, PeerStatus, TransportStatus } from '../../base/core/transport.js';
-import type { Member } from '../../io/driver/members.js';
-import { rejoinRemedy, seeRecoveryGuide } from './log-errors.js';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { PeerProblemReason, PeerStatus, TransportStatus } from '../../base/core/transport.ts';
+import type { Member } from '../../io/driver/members.ts';
+import { rejoinRemedy, seeRecoveryGuide } from './log-errors.ts';
 
 /**
  * The reason why this node or another member of a replicated log does not work. One of the transport's reasons, see

@@ -1,12 +1,12 @@
-import { copyBytes } from '../../base/core/bytes.js';
-import type { Clock } from '../../base/core/clock.js';
-import { OverloadedError, type QuorateError } from '../../base/core/errors.js';
-import { Histogram } from '../../base/core/histogram.js';
-import { inMicrotask } from '../../base/core/microtask.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls.js';
-import { proposalLostError, replacedError } from './log-errors.js';
-import { LATENCY_BUCKETS_SECONDS } from './round-trips.js';
+import { copyBytes } from '../../base/core/bytes.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { OverloadedError, type QuorateError } from '../../base/core/errors.ts';
+import { Histogram } from '../../base/core/histogram.ts';
+import { inMicrotask } from '../../base/core/microtask.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls.ts';
+import { proposalLostError, replacedError } from './log-errors.ts';
+import { LATENCY_BUCKETS_SECONDS } from './round-trips.ts';
 
 /** Receives the position of a proposal's entry, which is not committed yet. @internal */
 export type OnAppended = (index: number, term: number) => void;

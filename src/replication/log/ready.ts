@@ -1,12 +1,12 @@
-import type { Clock } from '../../base/core/clock.js';
-import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { LogOptions } from '../../base/core/report.js';
-import { watchTimeout } from '../../base/waiting/index.js';
-import { checkReadyOptions, type ReadyOptions } from '../../io/requests/ready-options.js';
-import { failureProblem, type MemberProblem } from './problems.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { LogOptions } from '../../base/core/report.ts';
+import { watchTimeout } from '../../base/waiting/index.ts';
+import { checkReadyOptions, type ReadyOptions } from '../../io/requests/ready-options.ts';
+import { failureProblem, type MemberProblem } from './problems.ts';
 
-export { READY_TIMEOUT_MS, type ReadyOptions } from '../../io/requests/ready-options.js';
+export { READY_TIMEOUT_MS, type ReadyOptions } from '../../io/requests/ready-options.ts';
 
 /**
  * The node is not part of a working cluster. Code `not-ready`. The message gives the cause and the remedy, and

@@ -1,14 +1,14 @@
-import type { HistogramStatus } from '../../base/core/histogram.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { NodeStatus } from '../../io/driver/channel-driver.js';
-import type { Member } from '../../io/driver/members.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import type { EndpointSource } from '../../traffic/members/member-source.js';
-import type { LogEndpointsOptions } from './member-sources.js';
-import type { Membership } from './membership.js';
-import type { MemberProblem } from './problems.js';
-import type { ReadyOptions } from './ready.js';
-import type { LastSnapshot, SnapshotFailure } from './snapshot-taking.js';
+import type { HistogramStatus } from '../../base/core/histogram.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { NodeStatus } from '../../io/driver/channel-driver.ts';
+import type { Member } from '../../io/driver/members.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { EndpointSource } from '../../traffic/members/member-source.ts';
+import type { LogEndpointsOptions } from './member-sources.ts';
+import type { Membership } from './membership.ts';
+import type { MemberProblem } from './problems.ts';
+import type { ReadyOptions } from './ready.ts';
+import type { LastSnapshot, SnapshotFailure } from './snapshot-taking.ts';
 
 /** A change to the members of a cluster. A new voter first catches up on the log without voting. */
 export type MembershipChange =

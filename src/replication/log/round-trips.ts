@@ -2,9 +2,9 @@
  * Latency metrics for a leader's heartbeats. The leader numbers each round of heartbeats, and followers echo that
  * number in their replies.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { doubling, Histogram, type HistogramStatus } from '../../base/core/histogram.js';
-import type { NodeId } from '../../base/core/node-id.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { doubling, Histogram, type HistogramStatus } from '../../base/core/histogram.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
 
 /**
  * The number of recent rounds whose send times are kept. A leader that serves many reads has several rounds in flight.

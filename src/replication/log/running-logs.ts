@@ -1,5 +1,5 @@
-import { sharedWeakMap } from '../../base/core/copies.js';
-import type { Journal } from '../../base/core/journal.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import type { Journal } from '../../base/core/journal.ts';
 
 const runningGroups = /* @__PURE__ */ sharedWeakMap<Journal, Set<string>>('runningGroups');
 

@@ -1,4 +1,4 @@
-import { isNativePromise } from '../../base/core/realms.js';
+import { isNativePromise } from '../../base/core/realms.ts';
 
 /**
  * Runs jobs one after the other. A job that returns no promise is done when it returns, so that a chain of synchronous

@@ -1,11 +1,11 @@
-import { copyBytes, isBytes } from '../../base/core/bytes.js';
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { describeValue, QuorateError } from '../../base/core/errors.js';
-import { isError } from '../../base/core/reason.js';
-import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
-import { isGenerator, isPromise } from '../../base/core/callback-results.js';
-import { invalidReturnError, type AnyStateMachine } from './state-machine.js';
-import { returnsPlaceholder, ignoresArgument } from './stubs.js';
+import { copyBytes, isBytes } from '../../base/core/bytes.ts';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { describeValue, QuorateError } from '../../base/core/errors.ts';
+import { isError } from '../../base/core/reason.ts';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.ts';
+import { isGenerator, isPromise } from '../../base/core/callback-results.ts';
+import { invalidReturnError, type AnyStateMachine } from './state-machine.ts';
+import { returnsPlaceholder, ignoresArgument } from './stubs.ts';
 
 /*
  * Calls the `snapshot` and `restore` methods of a user's state machine, and detects mistakes in them that would lose

@@ -2,15 +2,15 @@
  * A stored snapshot is a length-prefixed header, followed by the state machine's data. This file writes and reads that
  * format, and recovers a log from its snapshot and records at startup.
  */
-import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { joinBytes } from '../../base/core/bytes.js';
-import { MalformedError } from '../../base/core/errors.js';
-import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { createWarnOnce, type LogOptions } from '../../base/core/report.js';
-import { encodeBlock } from '../../io/driver/blocks.js';
-import { replayGroup } from '../../io/driver/replay-group.js';
-import { restoreFrom } from './snapshot-contract.js';
-import type { StateMachine } from './state-machine.js';
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
+import { joinBytes } from '../../base/core/bytes.ts';
+import { MalformedError } from '../../base/core/errors.ts';
+import type { Journal, JournalRecord } from '../../base/core/journal.ts';
+import { createWarnOnce, type LogOptions } from '../../base/core/report.ts';
+import { encodeBlock } from '../../io/driver/blocks.ts';
+import { replayGroup } from '../../io/driver/replay-group.ts';
+import { restoreFrom } from './snapshot-contract.ts';
+import type { StateMachine } from './state-machine.ts';
 
 /** The largest accepted header of a snapshot, in bytes. */
 const MAX_HEADER_BYTES = 1024 * 1024;

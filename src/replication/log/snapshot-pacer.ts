@@ -2,7 +2,7 @@
  * Throttles a snapshot that is serialized while the node keeps applying commands. A commit takes several turns of the
  * event loop, so without pauses in the snapshot, each of those turns would be delayed by the serialization of a chunk.
  */
-import type { Clock } from '../../base/core/clock.js';
+import type { Clock } from '../../base/core/clock.ts';
 
 /** After this much work on chunks, the snapshot pauses. */
 const WORK_MS = 1;

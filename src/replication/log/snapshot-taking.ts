@@ -2,16 +2,16 @@
  * Decides when a node takes a snapshot, and stores it as a journal checkpoint. Here "the machine" is the consensus
  * protocol, and "the state machine" is the application's.
  */
-import type { Clock } from '../../base/core/clock.js';
-import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
-import { deferred, type Deferred } from '../../base/waiting/index.js';
-import { checkpoint, checkpointChunks, pendingCheckpoint } from '../../io/driver/checkpoint.js';
-import { firstToKeep } from './compaction.js';
-import { LocalSnapshot } from './local-snapshot.js';
-import { hasSnapshots, restoreFrom, snapshotToStore } from './snapshot-contract.js';
-import { openSnapshot } from './snapshot-header.js';
-import type { StateMachine } from './state-machine.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { Journal, JournalRecord } from '../../base/core/journal.ts';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.ts';
+import { deferred, type Deferred } from '../../base/waiting/index.ts';
+import { checkpoint, checkpointChunks, pendingCheckpoint } from '../../io/driver/checkpoint.ts';
+import { firstToKeep } from './compaction.ts';
+import { LocalSnapshot } from './local-snapshot.ts';
+import { hasSnapshots, restoreFrom, snapshotToStore } from './snapshot-contract.ts';
+import { openSnapshot } from './snapshot-header.ts';
+import type { StateMachine } from './state-machine.ts';
 
 /**
  * A stalled snapshot is aborted after it has blocked commands for half of `callTimeoutMs`, but never sooner than this.

@@ -1,8 +1,8 @@
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { describeValue, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { isError } from '../../base/core/reason.js';
-import type { WarnOnce } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/callback-results.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { describeValue, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { isError } from '../../base/core/reason.ts';
+import type { WarnOnce } from '../../base/core/report.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
 
 /** A committed command, as a {@link StateMachine} gets it. */
 export interface CommittedCommand {

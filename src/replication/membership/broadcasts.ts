@@ -2,18 +2,18 @@
  * Messages that an application sends to all members by gossip. A broadcast is one-way, and a query collects an answer
  * from each member. The membership machine calls both "events".
  */
-import { copyBytes } from '../../base/core/bytes.js';
-import { messagePackCodec } from '../../base/codec/messagepack.js';
-import type { Clock } from '../../base/core/clock.js';
-import { InvalidOptionError, OverloadedError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
-import type { MembershipCommand } from './commands.js';
-import { MAX_EVENTS } from './dissemination.js';
-import type { MembershipMachine } from './machine.js';
-import { isLive, utf8Length } from './member.js';
-import { MAX_EVENT_BYTES, MAX_RELAYS, type GroupEvent } from './messages.js';
+import { copyBytes } from '../../base/core/bytes.ts';
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError, OverloadedError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.ts';
+import type { MembershipCommand } from './commands.ts';
+import { MAX_EVENTS } from './dissemination.ts';
+import type { MembershipMachine } from './machine.ts';
+import { isLive, utf8Length } from './member.ts';
+import { MAX_EVENT_BYTES, MAX_RELAYS, type GroupEvent } from './messages.ts';
 
 /** A message that a member sent to the whole group. */
 export interface Broadcast {

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Member, MemberMetadata } from './member.js';
-import type { GroupEvent, MembershipMessage } from './messages.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Member, MemberMetadata } from './member.ts';
+import type { GroupEvent, MembershipMessage } from './messages.ts';
 
 /** What the local host asks of a `MembershipMachine`. @group Machine */
 export type MembershipCommand =

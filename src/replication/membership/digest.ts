@@ -2,8 +2,8 @@
  * A compact hash of a member list. Two members compare their digests during a sync, and exchange only the members in
  * the buckets that differ.
  */
-import { hashAscii } from '../../base/hashing/ascii.js';
-import type { Member } from './member.js';
+import { hashAscii } from '../../base/hashing/ascii.ts';
+import type { Member } from './member.ts';
 
 /**
  * The target number of members per hash bucket. A sync sends every member of a bucket whose hash differs, so small

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { nextRandom } from '../../base/core/random.js';
-import { GossipQueue } from './gossip-queue.js';
-import type { Group } from './group.js';
-import type { Member } from './member.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { nextRandom } from '../../base/core/random.ts';
+import { GossipQueue } from './gossip-queue.ts';
+import type { Group } from './group.ts';
+import type { Member } from './member.ts';
 import {
   eventBytes,
   eventKey,
@@ -11,8 +11,8 @@ import {
   type GroupEvent,
   type MemberUpdate,
   type Piggyback,
-} from './messages.js';
-import type { MembershipState } from './state.js';
+} from './messages.ts';
+import type { MembershipState } from './state.ts';
 
 const NONE: readonly never[] = Object.freeze([]);
 

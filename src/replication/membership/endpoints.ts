@@ -1,13 +1,13 @@
 /** Adapts a gossip membership for load balancers, as a source of endpoints and of health information. */
-import type { EndpointSource } from '../../traffic/members/member-source.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkSignal, Feed, onAbort } from '../../base/waiting/index.js';
-import { toEndpoints } from '../../traffic/members/sources.js';
-import type { Endpoint } from '../../traffic/members/endpoint.js';
-import type { HealthSource } from '../../traffic/health/health-source.js';
-import { joinProgressOf } from './join-progress.js';
-import type { Membership } from './membership.js';
-import { isLive, type Member } from './member.js';
+import type { EndpointSource } from '../../traffic/members/member-source.ts';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkSignal, Feed, onAbort } from '../../base/waiting/index.ts';
+import { toEndpoints } from '../../traffic/members/sources.ts';
+import type { Endpoint } from '../../traffic/members/endpoint.ts';
+import type { HealthSource } from '../../traffic/health/health-source.ts';
+import { joinProgressOf } from './join-progress.ts';
+import type { Membership } from './membership.ts';
+import { isLive, type Member } from './member.ts';
 
 /** Options of {@link memberEndpoints}. */
 export interface MemberEndpointsOptions {

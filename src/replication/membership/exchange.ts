@@ -2,13 +2,13 @@
  * Repairs what gossip has missed, by periodically comparing whole member lists with a peer. Also joins the group
  * through its seeds.
  */
-import type { NodeId } from '../../base/core/node-id.js';
-import { nextRandom } from '../../base/core/random.js';
-import { BYTES_PER_BUCKET, bucketCountFor } from './digest.js';
-import type { Group } from './group.js';
-import { isLive, type Member } from './member.js';
-import { MESSAGE_BYTES, updateBytes, type Sync } from './messages.js';
-import type { MembershipState } from './state.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { nextRandom } from '../../base/core/random.ts';
+import { BYTES_PER_BUCKET, bucketCountFor } from './digest.ts';
+import type { Group } from './group.ts';
+import { isLive, type Member } from './member.ts';
+import { MESSAGE_BYTES, updateBytes, type Sync } from './messages.ts';
+import type { MembershipState } from './state.ts';
 
 /**
  * The maximum size of a sync message. Longer member lists are split, so that handling one message does not block the

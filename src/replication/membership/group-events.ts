@@ -2,11 +2,11 @@
  * Deduplicates the broadcasts and queries that arrive by gossip. An event is identified by its sender's `run`, an id
  * that changes at each restart, and by its logical time.
  */
-import { LinkedMap } from '../../base/collections/linked-map.js';
-import type { Dissemination } from './dissemination.js';
-import type { Group } from './group.js';
-import { eventKey, type Answer, type GroupEvent } from './messages.js';
-import type { MembershipState } from './state.js';
+import { LinkedMap } from '../../base/collections/linked-map.ts';
+import type { Dissemination } from './dissemination.ts';
+import type { Group } from './group.ts';
+import { eventKey, type Answer, type GroupEvent } from './messages.ts';
+import type { MembershipState } from './state.ts';
 
 /** An event that was delivered. @group Machine */
 export interface SeenEvent {

@@ -1,12 +1,12 @@
-import { addEffect, NOTHING, type Decision, type Outgoing } from '../../base/core/machine.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { RandomState } from '../../base/core/random.js';
-import type { MembershipOutput } from './commands.js';
-import { MemberTable } from './member-table.js';
-import type { Member } from './member.js';
-import type { MembershipMessage } from './messages.js';
-import type { ResolvedOptions } from './options.js';
-import type { MembershipCounters, MembershipState, Standing } from './state.js';
+import { addEffect, NOTHING, type Decision, type Outgoing } from '../../base/core/machine.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { RandomState } from '../../base/core/random.ts';
+import type { MembershipOutput } from './commands.ts';
+import { MemberTable } from './member-table.ts';
+import type { Member } from './member.ts';
+import type { MembershipMessage } from './messages.ts';
+import type { ResolvedOptions } from './options.ts';
+import type { MembershipCounters, MembershipState, Standing } from './state.ts';
 
 /**
  * The state that the parts of a `MembershipMachine` share: the members, including this one, and the pending messages

@@ -1,6 +1,6 @@
-import { QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Member } from './member.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Member } from './member.ts';
 
 export function noSeedError(names: readonly NodeId[], timeoutMs: number): QuorateError {
   const seedList = names.length > 5 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');

@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/core/clock.js';
-import { sharedWeakMap } from '../../base/core/copies.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { sharedWeakMap } from '../../base/core/copies.ts';
 
 /** How long an attempt to join lasts: the default timeout of `join` and `ready`. */
 const ATTEMPT_MS = 10_000;

@@ -1,19 +1,19 @@
-import { NOTHING, type Effects, type Input, type Machine } from '../../base/core/machine.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { nextRandom } from '../../base/core/random.js';
-import type { WithGpidOrText } from '../../base/id/gpid.js';
-import type { MembershipCommand, MembershipOutput } from './commands.js';
-import { Dissemination } from './dissemination.js';
-import { Exchange } from './exchange.js';
-import { GroupEvents } from './group-events.js';
-import { Group } from './group.js';
-import { MemberUpdates } from './member-updates.js';
-import { checkMetadata, contradicts, withState, type Member, type MemberMetadata } from './member.js';
-import type { MembershipMessage, MemberUpdate, Sync } from './messages.js';
-import { resolveOptions, type MembershipMachineOptions } from './options.js';
-import { OwnRecord } from './own-record.js';
-import { Probing } from './probing.js';
-import type { MembershipCounters, MembershipState, Standing } from './state.js';
+import { NOTHING, type Effects, type Input, type Machine } from '../../base/core/machine.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { nextRandom } from '../../base/core/random.ts';
+import type { WithGpidOrText } from '../../base/id/gpid.ts';
+import type { MembershipCommand, MembershipOutput } from './commands.ts';
+import { Dissemination } from './dissemination.ts';
+import { Exchange } from './exchange.ts';
+import { GroupEvents } from './group-events.ts';
+import { Group } from './group.ts';
+import { MemberUpdates } from './member-updates.ts';
+import { checkMetadata, contradicts, withState, type Member, type MemberMetadata } from './member.ts';
+import type { MembershipMessage, MemberUpdate, Sync } from './messages.ts';
+import { resolveOptions, type MembershipMachineOptions } from './options.ts';
+import { OwnRecord } from './own-record.ts';
+import { Probing } from './probing.ts';
+import type { MembershipCounters, MembershipState, Standing } from './state.ts';
 
 /**
  * Group membership by SWIM with the Lifeguard extensions. Each member pings the others in turn, and updates spread by

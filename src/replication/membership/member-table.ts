@@ -2,14 +2,14 @@
  * One member's table of all other members: the live ones in probe order, the suspected ones with their deadlines, and
  * the ones that failed or left.
  */
-import { EventQueue } from '../../base/collections/event-queue.js';
-import { LinkedMap } from '../../base/collections/linked-map.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { nextRandom, type RandomState } from '../../base/core/random.js';
-import { differenceOf, Digest, nameHashOf } from './digest.js';
-import { isLive, type Member } from './member.js';
-import type { MemberUpdate } from './messages.js';
-import { deadlineOf, type Suspicion } from './suspicion.js';
+import { EventQueue } from '../../base/collections/event-queue.ts';
+import { LinkedMap } from '../../base/collections/linked-map.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { nextRandom, type RandomState } from '../../base/core/random.ts';
+import { differenceOf, Digest, nameHashOf } from './digest.ts';
+import { isLive, type Member } from './member.ts';
+import type { MemberUpdate } from './messages.ts';
+import { deadlineOf, type Suspicion } from './suspicion.ts';
 
 /** What this member knows about another member. @group Machine */
 export interface KnownMember {

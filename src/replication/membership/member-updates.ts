@@ -1,11 +1,11 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { nextRandom } from '../../base/core/random.js';
-import type { MemberChange } from './commands.js';
-import type { Dissemination } from './dissemination.js';
-import type { Group } from './group.js';
-import { hasValidStartTime, isLive, sameDetails, supersedes, withState, type Member } from './member.js';
-import type { MemberUpdate } from './messages.js';
-import { createSuspicion, suspicionTimes, type Suspicion } from './suspicion.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { nextRandom } from '../../base/core/random.ts';
+import type { MemberChange } from './commands.ts';
+import type { Dissemination } from './dissemination.ts';
+import type { Group } from './group.ts';
+import { hasValidStartTime, isLive, sameDetails, supersedes, withState, type Member } from './member.ts';
+import type { MemberUpdate } from './messages.ts';
+import { createSuspicion, suspicionTimes, type Suspicion } from './suspicion.ts';
 
 /**
  * When a member's name moves to a process at a new address, the old process may still run and must be notified. Each

@@ -1,8 +1,8 @@
-import { InvalidOptionError, MalformedError } from '../../base/core/errors.js';
-import { isPlain } from '../../base/core/is-plain.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkRecord } from '../../base/core/options.js';
-import { parseGpidFields } from '../../base/id/gpid.js';
+import { InvalidOptionError, MalformedError } from '../../base/core/errors.ts';
+import { isPlain } from '../../base/core/is-plain.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkRecord } from '../../base/core/options.ts';
+import { parseGpidFields } from '../../base/id/gpid.ts';
 
 /**
  * The group's view of a member. `suspect`: it missed a ping and has some time to show that it is alive. `failed`: that

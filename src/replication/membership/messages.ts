@@ -2,12 +2,12 @@
  * The messages of the SWIM membership protocol, and their wire format. A "run" is one lifetime of a member's process: a
  * restarted member keeps its name, but has a new `run` id.
  */
-import { isBytes } from '../../base/core/bytes.js';
-import { isNodeId, type NodeId } from '../../base/core/node-id.js';
-import { isCount } from '../../base/core/parsing.js';
-import { parseList } from '../consensus/fields.js';
-import { isDigest } from './digest.js';
-import { isMetadata, MAX_INCARNATION, utf8Length, type Member, type MemberState } from './member.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import { isNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { isCount } from '../../base/core/parsing.ts';
+import { parseList } from '../consensus/fields.ts';
+import { isDigest } from './digest.ts';
+import { isMetadata, MAX_INCARNATION, utf8Length, type Member, type MemberState } from './member.ts';
 
 /** An update about one member, spread by gossip. @group Machine */
 export interface MemberUpdate {

@@ -1,8 +1,8 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { checkBoolean, checkNumber, checkOptions } from '../../base/core/options.js';
-import { formatGpid, type Gpid, type WithGpidOrText } from '../../base/id/gpid.js';
-import { checkMetadata, type MemberMetadata } from './member.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { checkBoolean, checkNumber, checkOptions } from '../../base/core/options.ts';
+import { formatGpid, type Gpid, type WithGpidOrText } from '../../base/id/gpid.ts';
+import { checkMetadata, type MemberMetadata } from './member.ts';
 
 /** Options of the SWIM membership protocol. Times are in milliseconds. All members should use the same values. */
 export interface MembershipProtocolOptions {

@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkMetadata, MAX_METADATA_BYTES, MAX_METADATA_ENTRIES, utf8Length, type MemberMetadata } from './member.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkMetadata, MAX_METADATA_BYTES, MAX_METADATA_ENTRIES, utf8Length, type MemberMetadata } from './member.ts';
 
 /** This member's metadata: the base set by `setMetadata`, plus the entries set by `setMetadataEntry`. Immutable. */
 export class OwnMetadata {

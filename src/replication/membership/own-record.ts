@@ -1,8 +1,8 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { formatGpid, parseGpidFields } from '../../base/id/gpid.js';
-import type { Dissemination } from './dissemination.js';
-import type { Group } from './group.js';
-import { contradicts, isLive, isNewerRun, MAX_INCARNATION, startTimeOf, supersedes, type Member } from './member.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { formatGpid, parseGpidFields } from '../../base/id/gpid.ts';
+import type { Dissemination } from './dissemination.ts';
+import type { Group } from './group.ts';
+import { contradicts, isLive, isNewerRun, MAX_INCARNATION, startTimeOf, supersedes, type Member } from './member.ts';
 
 /** The callbacks from {@link OwnRecord} to its machine. */
 export interface OwnRecordHost {

@@ -2,12 +2,12 @@
  * Failure detection by SWIM. A member pings one other member per interval. If no ack arrives before the `help` timer
  * fires, it asks a few helpers to ping the target too. If that also fails, it suspects the target.
  */
-import { LinkedMap } from '../../base/collections/linked-map.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Dissemination } from './dissemination.js';
-import type { Group } from './group.js';
-import type { Ack, PingRequest } from './messages.js';
-import type { MembershipState } from './state.js';
+import { LinkedMap } from '../../base/collections/linked-map.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Dissemination } from './dissemination.ts';
+import type { Group } from './group.ts';
+import type { Ack, PingRequest } from './messages.ts';
+import type { MembershipState } from './state.ts';
 
 /** The probe in progress: a ping that waits for its answer. @group Machine */
 export interface Probe {

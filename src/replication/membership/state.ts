@@ -1,13 +1,13 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { seedRandom, streamOf, type RandomState } from '../../base/core/random.js';
-import type { WithGpidOrText } from '../../base/id/gpid.js';
-import type { GossipItem } from './gossip-queue.js';
-import type { ForgottenEvents, SeenEvent } from './group-events.js';
-import type { KnownMember } from './member-table.js';
-import type { Member } from './member.js';
-import type { GroupEvent, MemberUpdate } from './messages.js';
-import { resolveOptions, type MembershipMachineOptions } from './options.js';
-import type { ProbingState } from './probing.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { seedRandom, streamOf, type RandomState } from '../../base/core/random.ts';
+import type { WithGpidOrText } from '../../base/id/gpid.ts';
+import type { GossipItem } from './gossip-queue.ts';
+import type { ForgottenEvents, SeenEvent } from './group-events.ts';
+import type { KnownMember } from './member-table.ts';
+import type { Member } from './member.ts';
+import type { GroupEvent, MemberUpdate } from './messages.ts';
+import { resolveOptions, type MembershipMachineOptions } from './options.ts';
+import type { ProbingState } from './probing.ts';
 
 /**
  * A member's status in its group. `displaced`: another live process has its name. `leaving`: not enough members know

@@ -1,7 +1,7 @@
-import { evictOldest } from '../../base/collections/evict.js';
-import { callListeners } from '../../base/core/call-listener.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { isLive, type Member } from './member.js';
+import { evictOldest } from '../../base/collections/evict.ts';
+import { callListeners } from '../../base/core/call-listener.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { isLive, type Member } from './member.ts';
 
 /** The default of `maxMembers`, so that a whole group fits. */
 const MAX_NAMES = 65_536;

@@ -1,10 +1,10 @@
-import { decodeContext, encodeContext, hasDot, type CausalContext } from '../../base/clock/context.js';
-import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
-import { checkBytes, copyBytes } from '../../base/core/bytes.js';
-import { MalformedError } from '../../base/core/errors.js';
-import { wellFormed, type Key } from '../../base/core/key.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Delta, DeltaEntry } from './store.js';
+import { decodeContext, encodeContext, hasDot, type CausalContext } from '../../base/clock/context.ts';
+import { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
+import { checkBytes, copyBytes } from '../../base/core/bytes.ts';
+import { MalformedError } from '../../base/core/errors.ts';
+import { wellFormed, type Key } from '../../base/core/key.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Delta, DeltaEntry } from './store.ts';
 
 /*
  * The binary format of CRDT deltas and full states. Every write is an event, identified by the replica that made it

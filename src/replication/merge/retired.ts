@@ -1,7 +1,7 @@
-import { decodeVector, mergeVectors, type VersionVector } from '../../base/clock/vector.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Entry } from './store.js';
+import { decodeVector, mergeVectors, type VersionVector } from '../../base/clock/vector.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Entry } from './store.ts';
 
 /*
  * Compatibility: versions up to 0.3.0 retire runs, that is, past incarnations of replicas. This version starts no

@@ -1,14 +1,14 @@
-import { HybridClock } from '../../base/clock/hybrid.js';
-import { JUMP_MS } from '../../base/clock/steady.js';
-import type { Clock } from '../../base/core/clock.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkKey } from '../../base/core/key.js';
-import { checkNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../base/core/node-id.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
-import { decodeDelta, encodeDelta } from './delta-codec.js';
-import { MergeStore } from './store.js';
-import { Site, type MergeType, type Replica } from './types/type.js';
+import { HybridClock } from '../../base/clock/hybrid.ts';
+import { JUMP_MS } from '../../base/clock/steady.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkKey } from '../../base/core/key.ts';
+import { checkNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../base/core/node-id.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.ts';
+import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { decodeDelta, encodeDelta } from './delta-codec.ts';
+import { MergeStore } from './store.ts';
+import { Site, type MergeType, type Replica } from './types/type.ts';
 
 /** The type of each value of a merged state, by name: `{ visits: counter() }`. To change a type, use a new name. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- the views of all kinds

@@ -11,14 +11,14 @@ import {
   mergeContext,
   newestCount,
   type CausalContext,
-} from '../../base/clock/context.js';
-import { encodeVector, type VersionVector } from '../../base/clock/vector.js';
-import { compareBytes } from '../../base/core/bytes.js';
-import type { Key } from '../../base/core/key.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { warnOnce as warnProcessOnce, type WarnOnce } from '../../base/core/report.js';
-import { intersection, isEmpty, eventRangesOf, without } from './events.js';
-import { retiredRuns, RETIREMENTS } from './retired.js';
+} from '../../base/clock/context.ts';
+import { encodeVector, type VersionVector } from '../../base/clock/vector.ts';
+import { compareBytes } from '../../base/core/bytes.ts';
+import type { Key } from '../../base/core/key.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { warnOnce as warnProcessOnce, type WarnOnce } from '../../base/core/report.ts';
+import { intersection, isEmpty, eventRangesOf, without } from './events.ts';
+import { retiredRuns, RETIREMENTS } from './retired.ts';
 
 /** The keys that lead to a value, outermost first. */
 export type Path = readonly Key[];

@@ -1,4 +1,4 @@
-import { isNodeId, type NodeId } from '../../base/core/node-id.js';
+import { isNodeId, type NodeId } from '../../base/core/node-id.ts';
 
 /**
  * Identifies one attempt to get a value chosen ("The Part-Time Parliament", section 2.1). Totally ordered, first

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Transport } from '../../base/core/transport.js';
-import type { MemberProblem } from '../log/problems.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import type { MemberProblem } from '../log/problems.ts';
 
 /**
  * Explains why a node with fixed members is not ready.

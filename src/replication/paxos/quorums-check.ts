@@ -1,10 +1,10 @@
 /** Detects Paxos members whose `quorums` options differ, by attaching checksums of the option to some messages. */
-import type { NodeId } from '../../base/core/node-id.js';
-import { warn } from '../../base/core/report.js';
-import type { FlexibleSystem } from '../../base/quorum/pairs.js';
-import type { Part } from '../../base/quorum/system.js';
-import { checksumOf } from '../../io/driver/group.js';
-import type { MemberListCheckOptions, OptionCheck } from '../../io/driver/member-list-check.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { warn } from '../../base/core/report.ts';
+import type { FlexibleSystem } from '../../base/quorum/pairs.ts';
+import type { Part } from '../../base/quorum/system.ts';
+import { checksumOf } from '../../io/driver/group.ts';
+import type { MemberListCheckOptions, OptionCheck } from '../../io/driver/member-list-check.ts';
 
 /** The checksums of the voters and of their quorums. */
 type Checksums = readonly [voters: string, quorums: string];

@@ -2,7 +2,7 @@
  * Leader election in Raft, with pre-votes. Figures and sections refer to the Raft paper, and "thesis" to Diego Ongaro's
  * dissertation.
  */
-import type { NodeId } from '../../base/core/node-id.js';
+import type { NodeId } from '../../base/core/node-id.ts';
 import {
   isEligible,
   endsBeforeJoin,
@@ -12,22 +12,22 @@ import {
   mayBeRemoved,
   mayVote,
   tallyVotes,
-} from '../consensus/leader-log/candidates.js';
-import { send, type Server } from '../consensus/leader-log/context.js';
-import { diskStalled } from '../consensus/leader-log/durability.js';
-import { notifyRemoved } from '../consensus/leader-log/membership.js';
-import { becomeLeader } from '../consensus/leader-log/leader.js';
-import type { Protocol } from '../consensus/leader-log/protocol.js';
+} from '../consensus/leader-log/candidates.ts';
+import { send, type Server } from '../consensus/leader-log/context.ts';
+import { diskStalled } from '../consensus/leader-log/durability.ts';
+import { notifyRemoved } from '../consensus/leader-log/membership.ts';
+import { becomeLeader } from '../consensus/leader-log/leader.ts';
+import type { Protocol } from '../consensus/leader-log/protocol.ts';
 import {
   becomeFollower,
   randomizeElectionTimeout,
   memberIds,
   resetElectionTimer,
   voterIds,
-} from '../consensus/leader-log/roles.js';
-import type { PreVote, PreVoteReply, RequestVote, RequestVoteReply, VoteMessage } from './messages.js';
-import type { ResolvedRaftOptions } from './options.js';
-import type { RaftState, Role } from './state.js';
+} from '../consensus/leader-log/roles.ts';
+import type { PreVote, PreVoteReply, RequestVote, RequestVoteReply, VoteMessage } from './messages.ts';
+import type { ResolvedRaftOptions } from './options.ts';
+import type { RaftState, Role } from './state.ts';
 
 type Raft = Server<RaftState, ResolvedRaftOptions>;
 

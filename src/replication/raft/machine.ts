@@ -11,13 +11,13 @@
  *
  * `docs/architecture.md` names the function for each rule of the paper.
  */
-import type { LeaderLogCommand, LeaderLogOutput } from '../consensus/leader-log/commands.js';
-import type { LeaderLogRecord } from '../consensus/leader-log/entry.js';
-import { LeaderLogMachine } from '../consensus/leader-log/machine.js';
-import { RAFT } from './election.js';
-import type { RaftMessage } from './messages.js';
-import { resolveOptions, type RaftOptions } from './options.js';
-import type { RaftState, Role } from './state.js';
+import type { LeaderLogCommand, LeaderLogOutput } from '../consensus/leader-log/commands.ts';
+import type { LeaderLogRecord } from '../consensus/leader-log/entry.ts';
+import { LeaderLogMachine } from '../consensus/leader-log/machine.ts';
+import { RAFT } from './election.ts';
+import type { RaftMessage } from './messages.ts';
+import { resolveOptions, type RaftOptions } from './options.ts';
+import type { RaftState, Role } from './state.ts';
 
 /**
  * The commands that the host gives a Raft machine, including the host's answers to the machine's requests.

@@ -1,5 +1,5 @@
-import type { Codec } from '../../base/core/codec.js';
-import { leaderLogCodec } from '../consensus/leader-log/message-codec.js';
+import type { Codec } from '../../base/core/codec.ts';
+import { leaderLogCodec } from '../consensus/leader-log/message-codec.ts';
 
 /**
  * The codec of Raft messages: entries are copied once and cost a few bytes each. It reads messages in plain MessagePack

@@ -1,7 +1,7 @@
 /**
  * The messages of Raft's leader election. Figures refer to the Raft paper, and "thesis" to Diego Ongaro's dissertation.
  */
-import type { LeaderLogMessage } from '../consensus/leader-log/messages.js';
+import type { LeaderLogMessage } from '../consensus/leader-log/messages.ts';
 
 /**
  * What Raft servers send each other. `term` is the sender's current term, except in {@link PreVote} and `Removed`;

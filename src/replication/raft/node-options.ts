@@ -1,14 +1,14 @@
-import { checkOptionKeys } from '../../base/core/options.js';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import {
   FLOW_CONTROL_KEYS,
   resolveLeaderLogNodeOptions,
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
-} from '../consensus/leader-log/node/options.js';
-import type { SetByNode } from '../log/log-machine-options.js';
-import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../log/log-options.js';
-import type { AnyStateMachine, StateMachine } from '../log/state-machine.js';
-import { resolveOptions, type RaftOptions, type ResolvedRaftOptions } from './options.js';
+} from '../consensus/leader-log/node/options.ts';
+import type { SetByNode } from '../log/log-machine-options.ts';
+import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../log/log-options.ts';
+import type { AnyStateMachine, StateMachine } from '../log/state-machine.ts';
+import { resolveOptions, type RaftOptions, type ResolvedRaftOptions } from './options.ts';
 
 /** Options of a {@link RaftNode}. */
 export interface RaftNodeOptions<Result = unknown, Machine = StateMachine<Result>>

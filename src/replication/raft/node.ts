@@ -1,13 +1,13 @@
-import type { Emitter } from '../../io/driver/emitter.js';
-import type { ResolvedNodeOptions } from '../consensus/leader-log/node/options.js';
-import type { FollowerStatus, LeaderLogQueues, LeaderLogStatus } from '../consensus/leader-log/node/status.js';
-import { LeaderLogNode, type LeaderLogEvents, type NodeProtocol } from '../consensus/leader-log/node/node.js';
-import { recover } from '../consensus/leader-log/recovery.js';
-import type { AnyStateMachine } from '../log/state-machine.js';
-import { RaftMachine } from './machine.js';
-import { resolveNodeOptions, type RaftNodeOptions } from './node-options.js';
-import { parseMessage } from './parse.js';
-import { initialState, type RaftState, type Role } from './state.js';
+import type { Emitter } from '../../io/driver/emitter.ts';
+import type { ResolvedNodeOptions } from '../consensus/leader-log/node/options.ts';
+import type { FollowerStatus, LeaderLogQueues, LeaderLogStatus } from '../consensus/leader-log/node/status.ts';
+import { LeaderLogNode, type LeaderLogEvents, type NodeProtocol } from '../consensus/leader-log/node/node.ts';
+import { recover } from '../consensus/leader-log/recovery.ts';
+import type { AnyStateMachine } from '../log/state-machine.ts';
+import { RaftMachine } from './machine.ts';
+import { resolveNodeOptions, type RaftNodeOptions } from './node-options.ts';
+import { parseMessage } from './parse.ts';
+import { initialState, type RaftState, type Role } from './state.ts';
 
 /** The events of a {@link RaftNode}, with the arguments of their listeners. */
 export interface RaftNodeEvents extends LeaderLogEvents<Role> {}

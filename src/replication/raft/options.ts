@@ -1,4 +1,4 @@
-import { resolveLeaderLogOptions, type LeaderLogOptions } from '../consensus/leader-log/options.js';
+import { resolveLeaderLogOptions, type LeaderLogOptions } from '../consensus/leader-log/options.ts';
 
 /** Options of a {@link RaftMachine}. */
 export interface RaftOptions extends LeaderLogOptions {

@@ -1,6 +1,6 @@
-import { count, bool, type ParsersByType } from '../consensus/fields.js';
-import { parseLogMessage } from '../consensus/leader-log/parse.js';
-import type { RaftMessage, VoteMessage } from './messages.js';
+import { count, bool, type ParsersByType } from '../consensus/fields.ts';
+import { parseLogMessage } from '../consensus/leader-log/parse.ts';
+import type { RaftMessage, VoteMessage } from './messages.ts';
 
 const PARSERS: ParsersByType<VoteMessage> = {
   preVote: { term: count, lastLogIndex: count, lastLogTerm: count },

@@ -1,5 +1,5 @@
-import { blankState, type LeaderLogState } from '../consensus/leader-log/state.js';
-import { resolveOptions, type RaftOptions } from './options.js';
+import { blankState, type LeaderLogState } from '../consensus/leader-log/state.ts';
+import { resolveOptions, type RaftOptions } from './options.ts';
 
 /**
  * The current role of a server. See figure 4 of the Raft paper, and section 9.6 of the Raft thesis for `preCandidate`.

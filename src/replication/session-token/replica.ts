@@ -2,14 +2,14 @@
  * Session guarantees on replicas, such as read-your-writes. A client sends a token with the positions that it has seen,
  * and the replica delays the call until it has caught up with them.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { ClosedError, OverloadedError, QuorateError, type Outcome } from '../../base/core/errors.js';
-import { isPlain } from '../../base/core/is-plain.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkClock } from '../../base/core/system.js';
-import { inMicrotask } from '../../base/core/microtask.js';
-import { afterEffects } from '../../base/core/outcome.js';
-import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { ClosedError, OverloadedError, QuorateError, type Outcome } from '../../base/core/errors.ts';
+import { isPlain } from '../../base/core/is-plain.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkClock } from '../../base/core/system.ts';
+import { inMicrotask } from '../../base/core/microtask.ts';
+import { afterEffects } from '../../base/core/outcome.ts';
+import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.ts';
 import {
   comparePositions,
   droppedShardsOf,
@@ -19,7 +19,7 @@ import {
   withRetired,
   type Position,
   type SessionToken,
-} from './token.js';
+} from './token.ts';
 
 /** Options of {@link SessionReplica}. */
 export interface SessionReplicaOptions {

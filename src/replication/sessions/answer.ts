@@ -2,10 +2,10 @@
  * The answers of a state machine with client sessions, which deduplicate retried commands, and their conversion to
  * errors.
  */
-import { ERRORS } from '../../base/core/error-table.js';
-import { MalformedError, QuorateError, type Outcome } from '../../base/core/errors.js';
-import { isCount } from '../../base/core/parsing.js';
-import { isLimits, type SessionLimits } from './limits.js';
+import { ERRORS } from '../../base/core/error-table.ts';
+import { MalformedError, QuorateError, type Outcome } from '../../base/core/errors.ts';
+import { isCount } from '../../base/core/parsing.ts';
+import { isLimits, type SessionLimits } from './limits.ts';
 
 /**
  * Why a command was not answered with its result.

@@ -3,8 +3,8 @@
  * one, so it retries after a timeout, but keeps listening for the responses to its earlier attempts until the call
  * ends.
  */
-import type { NodeId } from '../../base/core/node-id.js';
-import type { LateRequest, RequestHooks } from '../../io/requests/late-requests.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { LateRequest, RequestHooks } from '../../io/requests/late-requests.ts';
 
 /** The call to which a request belongs. */
 export interface RetriedCall extends RequestHooks {

@@ -1,5 +1,5 @@
 /** A client session caches each command's result, so that a retry gets the same result without being applied again. */
-import { messagePackCodec } from '../../base/codec/messagepack.js';
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
 
 /** The result of a command that returned nothing. */
 export const NO_RESULT = new Uint8Array(0);

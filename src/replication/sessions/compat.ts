@@ -1,7 +1,7 @@
 /** Deprecated exports of `quorate/host/sessions`. */
-import type { Clock } from '../../base/core/clock.js';
-import type { LeaderRoute } from './leader-route.js';
-import type { Proposer } from './retrying-call.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { LeaderRoute } from './leader-route.ts';
+import type { Proposer } from './retrying-call.ts';
 
 /** Options of {@link inBatches}. @deprecated these options have no effect */
 export interface InBatchesOptions {

@@ -5,10 +5,10 @@
  * timestamp. That is an ordinary command, which members of all releases apply alike. The state in this file only
  * decides whether to propose it, and may differ between members.
  */
-import { maxStepMs } from './log-time.js';
-import { FIRST_RULES } from './rules.js';
-import { encodeSessionCommand } from './session-command.js';
-import type { SessionState, SessionTable } from './table.js';
+import { maxStepMs } from './log-time.ts';
+import { FIRST_RULES } from './rules.ts';
+import { encodeSessionCommand } from './session-command.ts';
+import type { SessionState, SessionTable } from './table.ts';
 
 /** An `open` that is refused or lost is never applied, so only this many ids are remembered. */
 const MAX_PROPOSED_IDS = 1024;

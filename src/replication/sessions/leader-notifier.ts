@@ -1,11 +1,11 @@
 /**
  * Lets clients learn of a leader change at once, by long-polling a member instead of waiting for a request to time out.
  */
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { OverloadedError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { deferred, unlessAborted, type Deferred } from '../../base/waiting/index.js';
-import type { ReplicatedLog } from '../log/replicated-log.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { OverloadedError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { deferred, unlessAborted, type Deferred } from '../../base/waiting/index.ts';
+import type { ReplicatedLog } from '../log/replicated-log.ts';
 
 /** Members whose transport announces this feature answer a {@link LeaderPoll}. */
 export const LEADER_POLL_FEATURE = 'leader-news';

@@ -2,33 +2,33 @@
  * Both ends of the connection between a replicated log and its remote clients. `serveClients` answers clients on a
  * member. `LeaderRoute` sends a client's requests to the presumed leader, and fails over when that fails.
  */
-import { isBytes } from '../../base/core/bytes.js';
-import type { Clock } from '../../base/core/clock.js';
-import { isInstance } from '../../base/core/copies.js';
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { listMembers } from '../../base/core/members.js';
-import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { checkList, checkOptionKeys } from '../../base/core/options.js';
-import { systemClock } from '../../base/core/system.js';
-import { longLivedController, unlessAborted, withAnySignal } from '../../base/waiting/index.js';
-import { dialRecord } from '../../io/driver/member-addresses.js';
-import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
-import type { RequestHooks } from '../../io/requests/late-requests.js';
-import { ChannelRequests, RequestError, type RequestOptions, type Requests } from '../../io/requests/request.js';
-import { ClientCluster, serveOwnCluster } from '../log/cluster-requests.js';
-import { NotLeaderError } from '../log/log-errors.js';
-import type { ReplicatedLog } from '../log/replicated-log.js';
-import { throwForRemoteCaller } from '../log/state-machine.js';
-import type { SessionAnswer } from './answer.js';
-import type { Proposer } from './retrying-call.js';
-import { isLeaderPoll, LEADER_POLL_FEATURE, LeaderNotifier } from './leader-notifier.js';
-import { LeaderSearch, MEMBERS_TIMEOUT_MS } from './leader-search.js';
-import { callEndedError, type RetriedCall } from './attempts.js';
-import { MemberRequests } from './member-requests.js';
-import { leaderIn, resultAfter, shouldFailOver } from './route-errors.js';
-import { RouteAddresses } from './route-addresses.js';
-import type { LeaderRouteOptions } from './route-options.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { isInstance } from '../../base/core/copies.ts';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { listMembers } from '../../base/core/members.ts';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { checkList, checkOptionKeys } from '../../base/core/options.ts';
+import { systemClock } from '../../base/core/system.ts';
+import { longLivedController, unlessAborted, withAnySignal } from '../../base/waiting/index.ts';
+import { dialRecord } from '../../io/driver/member-addresses.ts';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
+import type { RequestHooks } from '../../io/requests/late-requests.ts';
+import { ChannelRequests, RequestError, type RequestOptions, type Requests } from '../../io/requests/request.ts';
+import { ClientCluster, serveOwnCluster } from '../log/cluster-requests.ts';
+import { NotLeaderError } from '../log/log-errors.ts';
+import type { ReplicatedLog } from '../log/replicated-log.ts';
+import { throwForRemoteCaller } from '../log/state-machine.ts';
+import type { SessionAnswer } from './answer.ts';
+import type { Proposer } from './retrying-call.ts';
+import { isLeaderPoll, LEADER_POLL_FEATURE, LeaderNotifier } from './leader-notifier.ts';
+import { LeaderSearch, MEMBERS_TIMEOUT_MS } from './leader-search.ts';
+import { callEndedError, type RetriedCall } from './attempts.ts';
+import { MemberRequests } from './member-requests.ts';
+import { leaderIn, resultAfter, shouldFailOver } from './route-errors.ts';
+import { RouteAddresses } from './route-addresses.ts';
+import type { LeaderRouteOptions } from './route-options.ts';
 
 /** The maximum number of remembered members, including former members. Far more than any cluster has. */
 const MAX_KNOWN_MEMBERS = 256;

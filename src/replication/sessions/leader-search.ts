@@ -2,15 +2,15 @@
  * Speeds up a client's failover. When requests to the leader are late or fail, the client long-polls the other members,
  * and so learns of a new leader as soon as it is elected.
  */
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { exponentialMs, sleepInBackground, backOffUntilWoken } from '../../base/waiting/index.js';
-import type { RequestHooks } from '../../io/requests/late-requests.js';
-import type { ChannelRequests } from '../../io/requests/request.js';
-import { LEADER_POLL_MS, type LeaderPollReply, type LeaderPoll } from './leader-notifier.js';
-import type { MemberRequests } from './member-requests.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { isTemporary, meaningOf } from '../../base/core/error-meaning.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { exponentialMs, sleepInBackground, backOffUntilWoken } from '../../base/waiting/index.ts';
+import type { RequestHooks } from '../../io/requests/late-requests.ts';
+import type { ChannelRequests } from '../../io/requests/request.ts';
+import { LEADER_POLL_MS, type LeaderPollReply, type LeaderPoll } from './leader-notifier.ts';
+import type { MemberRequests } from './member-requests.ts';
 
 /** The parts of the route that a {@link LeaderSearch} reads and notifies. */
 export interface SearchingRoute {

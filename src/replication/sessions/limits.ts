@@ -1,4 +1,4 @@
-import { checkNumber, type NumberRange } from '../../base/core/options.js';
+import { checkNumber, type NumberRange } from '../../base/core/options.ts';
 
 /**
  * The resource limits of sessions, for all clients together. They are part of the replicated state: a new log starts

@@ -1,10 +1,10 @@
 /** Sends a route's requests, with timeouts that allow for the measured round trip to each member. */
-import { isBytes } from '../../base/core/bytes.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { sleepInBackground } from '../../base/waiting/index.js';
-import type { RequestHooks } from '../../io/requests/late-requests.js';
-import type { ChannelRequests, RequestOptions } from '../../io/requests/request.js';
-import { Attempts, callEndedError, type RetriedCall } from './attempts.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { sleepInBackground } from '../../base/waiting/index.ts';
+import type { RequestHooks } from '../../io/requests/late-requests.ts';
+import type { ChannelRequests, RequestOptions } from '../../io/requests/request.ts';
+import { Attempts, callEndedError, type RetriedCall } from './attempts.ts';
 
 /** Round trips up to this duration, in milliseconds, fit within the normal timeouts and do not extend them. */
 const FAST_ROUND_TRIP_MS = 250;

@@ -2,21 +2,21 @@
  * Retries one session command with exponential backoff, and tracks whether any attempt may have been applied. The
  * proposer's optional `news` signal ends a backoff early, for example after an election.
  */
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { isTemporary } from '../../base/core/error-meaning.js';
-import { isQuorateError, TimeoutError, type Outcome, type QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { isDefiniteRefusal, withUnknownOutcome } from '../../base/core/outcome.js';
-import { causesOf } from '../../base/core/reason.js';
-import type { WarnOnce } from '../../base/core/report.js';
-import { backOffMs, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import type { LateRequest } from '../../io/requests/late-requests.js';
-import { RequestError } from '../../io/requests/request.js';
-import { currentTrace } from '../../io/requests/traced.js';
-import { NotLeaderError } from '../log/log-errors.js';
-import { parseAnswer, refusalError, type SessionAnswer } from './answer.js';
-import { Attempts, type RetriedCall } from './attempts.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { isTemporary } from '../../base/core/error-meaning.ts';
+import { isQuorateError, TimeoutError, type Outcome, type QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { isDefiniteRefusal, withUnknownOutcome } from '../../base/core/outcome.ts';
+import { causesOf } from '../../base/core/reason.ts';
+import type { WarnOnce } from '../../base/core/report.ts';
+import { backOffMs, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { LateRequest } from '../../io/requests/late-requests.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import { currentTrace } from '../../io/requests/traced.ts';
+import { NotLeaderError } from '../log/log-errors.ts';
+import { parseAnswer, refusalError, type SessionAnswer } from './answer.ts';
+import { Attempts, type RetriedCall } from './attempts.ts';
 
 /**
  * Anything that can propose a command to a log whose state machine is wrapped by {@link withSessions}: a

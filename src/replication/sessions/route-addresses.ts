@@ -2,9 +2,9 @@
  * A client may know two addresses for a member: one from the user, and one that the cluster reports. Only one of them
  * may be reachable, for example behind port forwarding, so this file chooses between them.
  */
-import type { Clock } from '../../base/core/clock.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { PeerProblem, PeerStatus, Transport } from '../../base/core/transport.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { PeerProblem, PeerStatus, Transport } from '../../base/core/transport.ts';
 
 /** The two addresses at which a member may be reachable, and which of them the transport is using. */
 interface Addresses {

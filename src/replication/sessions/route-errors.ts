@@ -1,9 +1,9 @@
 /** Classifies the errors of a client's requests, so that `LeaderRoute` can decide whether to try another member. */
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { QuorateError } from '../../base/core/errors.js';
-import { afterEffects } from '../../base/core/outcome.js';
-import { RequestError } from '../../io/requests/request.js';
-import { NotLeaderError } from '../log/log-errors.js';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import { afterEffects } from '../../base/core/outcome.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import { NotLeaderError } from '../log/log-errors.ts';
 
 /**
  * The abort reason that a caller uses when it cancels a request only to resend it. It does not mean that the member has

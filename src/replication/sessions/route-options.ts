@@ -1,8 +1,8 @@
-import type { FixedMembers } from '../../base/core/members.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Transport } from '../../base/core/transport.js';
-import type { Requests } from '../../io/requests/request.js';
-import type { LeaderRoute } from './leader-route.js';
+import type { FixedMembers } from '../../base/core/members.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import type { Requests } from '../../io/requests/request.ts';
+import type { LeaderRoute } from './leader-route.ts';
 
 /** Options of a {@link LeaderRoute}. */
 export interface LeaderRouteOptions {

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../base/core/errors.js';
+import { QuorateError } from '../../base/core/errors.ts';
 
 /*
  * The session rules decide when sessions expire or are evicted. Their version is part of the replicated state, so that

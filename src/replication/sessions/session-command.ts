@@ -2,11 +2,11 @@
  * The binary envelope around each log command of a state machine with client sessions. It adds the session and sequence
  * numbers by which retries are deduplicated.
  */
-import { allocateBytes, checkBytes, joinBytes } from '../../base/core/bytes.js';
-import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../base/core/counts.js';
-import { checkOptions } from '../../base/core/options.js';
-import { limitsToArray, limitsFromArray, resolveLimits, type SessionLimits } from './limits.js';
-import { FIRST_RULES, NEWEST_RULES } from './rules.js';
+import { allocateBytes, checkBytes, joinBytes } from '../../base/core/bytes.ts';
+import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../base/core/counts.ts';
+import { checkOptions } from '../../base/core/options.ts';
+import { limitsToArray, limitsFromArray, resolveLimits, type SessionLimits } from './limits.ts';
+import { FIRST_RULES, NEWEST_RULES } from './rules.ts';
 
 /**
  * A log command of a state machine with sessions. `stampMs` is the proposer's wall clock, and the log's only source of

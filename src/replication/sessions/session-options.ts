@@ -1,9 +1,9 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
-import { reporter, createWarnOnce, type Report, type ReportOptions } from '../../base/core/report.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
-import { isWorthRepeating, type RepeatOptions, type SessionRetryRules } from './retrying-call.js';
-import { isSessionId } from './session-command.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
+import { reporter, createWarnOnce, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { isWorthRepeating, type RepeatOptions, type SessionRetryRules } from './retrying-call.ts';
+import { isSessionId } from './session-command.ts';
 
 /**
  * Options of `openSession`.

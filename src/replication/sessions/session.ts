@@ -2,21 +2,21 @@
  * The client's side of a session. It numbers each command and retries it, and the log drops the duplicates. The
  * proposer's `news` signal ends a retry's backoff early.
  */
-import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.js';
-import { LinkedMap } from '../../base/collections/linked-map.js';
-import { NumberMap } from '../../base/collections/number-map.js';
-import { checkBytes, copyBytes } from '../../base/core/bytes.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { ClosedError, isQuorateError, OverloadedError, QuorateError } from '../../base/core/errors.js';
-import { streamOf } from '../../base/core/random.js';
-import { checkSignal, onAbort, withTimeout } from '../../base/waiting/index.js';
-import { outsideTrace } from '../../io/requests/traced.js';
-import { checkMethods } from '../../io/driver/check-methods.js';
-import { isExpectedError } from '../../io/driver/node-events.js';
-import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
-import { openCall } from '../../io/requests/open-calls.js';
-import { parseAnswer, SessionExpiredError, unexpectedAnswerError, type SessionAnswer } from './answer.js';
-import type { RetriedCall } from './attempts.js';
+import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.ts';
+import { LinkedMap } from '../../base/collections/linked-map.ts';
+import { NumberMap } from '../../base/collections/number-map.ts';
+import { checkBytes, copyBytes } from '../../base/core/bytes.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { ClosedError, isQuorateError, OverloadedError, QuorateError } from '../../base/core/errors.ts';
+import { streamOf } from '../../base/core/random.ts';
+import { checkSignal, onAbort, withTimeout } from '../../base/waiting/index.ts';
+import { outsideTrace } from '../../io/requests/traced.ts';
+import { checkMethods } from '../../io/driver/check-methods.ts';
+import { isExpectedError } from '../../io/driver/node-events.ts';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
+import { openCall } from '../../io/requests/open-calls.ts';
+import { parseAnswer, SessionExpiredError, unexpectedAnswerError, type SessionAnswer } from './answer.ts';
+import type { RetriedCall } from './attempts.ts';
 import {
   RetryingCall,
   PendingCallTracker,
@@ -24,9 +24,9 @@ import {
   type CallOwner,
   type Proposer,
   type SessionRetryRules,
-} from './retrying-call.js';
-import { encodeSessionCommand, type SessionCommand } from './session-command.js';
-import { resolveOptions, type ResolvedOptions, type SessionOptions } from './session-options.js';
+} from './retrying-call.ts';
+import { encodeSessionCommand, type SessionCommand } from './session-command.ts';
+import { resolveOptions, type ResolvedOptions, type SessionOptions } from './session-options.ts';
 
 /** The status of a {@link Session}. */
 export interface SessionStatus {

@@ -1,7 +1,7 @@
-import { joinBytes } from '../../base/core/bytes.js';
-import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../base/core/counts.js';
-import { MalformedError } from '../../base/core/errors.js';
-import { prepend } from '../log/snapshot-header.js';
+import { joinBytes } from '../../base/core/bytes.ts';
+import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../base/core/counts.ts';
+import { MalformedError } from '../../base/core/errors.ts';
+import { prepend } from '../log/snapshot-header.ts';
 
 /**
  * Reads counts (variable-length, non-negative integers) and byte strings from chunks with arbitrary boundaries. Buffers

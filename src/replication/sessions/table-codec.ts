@@ -1,11 +1,11 @@
-import { joinBytes } from '../../base/core/bytes.js';
-import { limitsToArray, limitsFromArray, MAX_RESULT_BYTES, MAX_RESULTS, MAX_SESSIONS } from './limits.js';
-import { unknownClock, type ClientClock } from './log-time.js';
-import { NO_RESULT, CachedResult } from './cached-result.js';
-import { FIRST_RULES, NEWEST_RULES } from './rules.js';
-import { encodeSessionId, decodeSessionId, packCounts } from './session-command.js';
-import { malformedError, type SnapshotReader } from './snapshot-reader.js';
-import { newSession, SessionTable, type SessionState } from './table.js';
+import { joinBytes } from '../../base/core/bytes.ts';
+import { limitsToArray, limitsFromArray, MAX_RESULT_BYTES, MAX_RESULTS, MAX_SESSIONS } from './limits.ts';
+import { unknownClock, type ClientClock } from './log-time.ts';
+import { NO_RESULT, CachedResult } from './cached-result.ts';
+import { FIRST_RULES, NEWEST_RULES } from './rules.ts';
+import { encodeSessionId, decodeSessionId, packCounts } from './session-command.ts';
+import { malformedError, type SnapshotReader } from './snapshot-reader.ts';
+import { newSession, SessionTable, type SessionState } from './table.ts';
 
 /*
  * The format of the session table at the start of a snapshot. All numbers are encoded as counts, which are

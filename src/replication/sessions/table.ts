@@ -3,12 +3,12 @@
  * commands. The expiry rules are versioned: when the table is full, `FIRST_RULES` evict the least recently used
  * session, and later rules refuse the new one.
  */
-import { LinkedMap } from '../../base/collections/linked-map.js';
-import { NumberMap } from '../../base/collections/number-map.js';
-import { DEFAULT_LIMITS, type SessionLimits } from './limits.js';
-import { LogTime, unknownClock, type ClientClock } from './log-time.js';
-import type { CachedResult } from './cached-result.js';
-import { FIRST_RULES } from './rules.js';
+import { LinkedMap } from '../../base/collections/linked-map.ts';
+import { NumberMap } from '../../base/collections/number-map.ts';
+import { DEFAULT_LIMITS, type SessionLimits } from './limits.ts';
+import { LogTime, unknownClock, type ClientClock } from './log-time.ts';
+import type { CachedResult } from './cached-result.ts';
+import { FIRST_RULES } from './rules.ts';
 
 /** The state of one session: the data needed to deduplicate its commands and to expire it. */
 export interface SessionState extends ClientClock {

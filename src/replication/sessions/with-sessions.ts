@@ -2,13 +2,13 @@
  * The server's side of client sessions: a wrapper around a state machine that applies each session command once, and
  * answers a retry from its cached result.
  */
-import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { checkBytes } from '../../base/core/bytes.js';
-import type { Codec } from '../../base/core/codec.js';
-import { checkOptionKeys } from '../../base/core/options.js';
-import { warnOnce } from '../../base/core/report.js';
-import { checkStateMachine } from '../../io/driver/check-methods.js';
-import { iteratorOf, registerWrapper, restoreWhole, takeSnapshot, type Chunks } from '../log/snapshot-contract.js';
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
+import { checkBytes } from '../../base/core/bytes.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
+import { warnOnce } from '../../base/core/report.ts';
+import { checkStateMachine } from '../../io/driver/check-methods.ts';
+import { iteratorOf, registerWrapper, restoreWhole, takeSnapshot, type Chunks } from '../log/snapshot-contract.ts';
 import {
   applyTo,
   runCheckCommand,
@@ -16,21 +16,21 @@ import {
   type AnyStateMachine,
   type CommittedCommand,
   type StateMachine,
-} from '../log/state-machine.js';
-import type { SessionAnswer, SessionRefusal } from './answer.js';
-import { IdleTime } from './idle-time.js';
-import type { SessionLimits } from './limits.js';
-import { NO_RESULT, CachedResult } from './cached-result.js';
-import { FIRST_RULES, NEWEST_RULES, requireKnownRules } from './rules.js';
+} from '../log/state-machine.ts';
+import type { SessionAnswer, SessionRefusal } from './answer.ts';
+import { IdleTime } from './idle-time.ts';
+import type { SessionLimits } from './limits.ts';
+import { NO_RESULT, CachedResult } from './cached-result.ts';
+import { FIRST_RULES, NEWEST_RULES, requireKnownRules } from './rules.ts';
 import {
   encodeSessionCommand,
   parseSessionCommand,
   type OrderedCommand,
   type SessionCommand,
-} from './session-command.js';
-import { SnapshotReader } from './snapshot-reader.js';
-import { encodeTable, readTable } from './table-codec.js';
-import { acknowledge, SessionTable, type SessionState } from './table.js';
+} from './session-command.ts';
+import { SnapshotReader } from './snapshot-reader.ts';
+import { encodeTable, readTable } from './table-codec.ts';
+import { acknowledge, SessionTable, type SessionState } from './table.ts';
 
 /** Options of {@link withSessions}. */
 export interface WithSessionsOptions {

@@ -1,7 +1,7 @@
 /** Encodes several commands of a replicated state as one log entry, and splits such entries again. */
-import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
-import { allocateBytes, copyBytes } from '../../base/core/bytes.js';
-import { withTimestamp } from './calls/stamp.js';
+import { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
+import { allocateBytes, copyBytes } from '../../base/core/bytes.ts';
+import { withTimestamp } from './calls/stamp.ts';
 
 /*
  * The first byte of a log entry that is a batch of timestamped commands, each prefixed with a 4-byte length. A single

@@ -2,12 +2,12 @@
  * The results of calls to a replicated state's commands and queries. An error that a function throws is converted to
  * plain data (a `Refusal`), so that it can be stored and sent, and is rebuilt for the caller.
  */
-import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
-import { tryOrUndefined } from '../../base/core/callback-results.js';
-import { markCallResult } from '../../base/core/outcome.js';
-import { RequestError } from '../../io/requests/request.js';
-import type { SessionAnswer } from '../sessions/answer.js';
-import { seal } from './seal.js';
+import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
+import { markCallResult } from '../../base/core/outcome.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import type { SessionAnswer } from '../sessions/answer.ts';
+import { seal } from './seal.ts';
 
 /** The error that a command or query threw, as plain data. */
 export interface Refusal {

@@ -1,11 +1,11 @@
 /** The client side of a replicated state: turns method calls into requests to the leader. */
-import { withCallerStack } from '../../base/core/caller-stack.js';
-import type { Clock } from '../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.js';
-import { checkOptions } from '../../base/core/options.js';
-import { isDefiniteRefusal } from '../../base/core/outcome.js';
-import { isError } from '../../base/core/reason.js';
-import type { ReportOptions } from '../../base/core/report.js';
+import { withCallerStack } from '../../base/core/caller-stack.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { checkOptions } from '../../base/core/options.ts';
+import { isDefiniteRefusal } from '../../base/core/outcome.ts';
+import { isError } from '../../base/core/reason.ts';
+import type { ReportOptions } from '../../base/core/report.ts';
 import {
   checkSignal,
   Deadlines,
@@ -15,20 +15,20 @@ import {
   waitAtMost,
   writeObserved,
   type Deferred,
-} from '../../base/waiting/index.js';
-import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
-import { openCall, type OpenCall } from '../../io/requests/open-calls.js';
-import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
-import { CALL, withAttempts, type AttemptOptions, type Attempts } from '../sessions/attempts.js';
-import { isWorthRepeating } from '../sessions/retrying-call.js';
-import type { AskOptions, LeaderRoute } from '../sessions/leader-route.js';
-import { openSession, type Session } from '../sessions/session.js';
-import { unwrapResult, type CallResult } from './call-result.js';
-import { prefixOfPart } from './combine.js';
-import { CommandRequests } from './command-requests.js';
-import { encodeCall, type StateCall } from './command.js';
-import type { AnyState, Calls } from './define.js';
-import type { QueryRequest } from './service.js';
+} from '../../base/waiting/index.ts';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
+import { openCall, type OpenCall } from '../../io/requests/open-calls.ts';
+import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.ts';
+import { CALL, withAttempts, type AttemptOptions, type Attempts } from '../sessions/attempts.ts';
+import { isWorthRepeating } from '../sessions/retrying-call.ts';
+import type { AskOptions, LeaderRoute } from '../sessions/leader-route.ts';
+import { openSession, type Session } from '../sessions/session.ts';
+import { unwrapResult, type CallResult } from './call-result.ts';
+import { prefixOfPart } from './combine.ts';
+import { CommandRequests } from './command-requests.ts';
+import { encodeCall, type StateCall } from './command.ts';
+import type { AnyState, Calls } from './define.ts';
+import type { QueryRequest } from './service.ts';
 
 /** How calls are made. */
 export interface CallSettings {

@@ -1,10 +1,10 @@
 /** Tracks how full a member's heap, disk and quotas are, and warns before they run out. */
-import type { Clock } from '../../base/core/clock.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { warn, type LogOptions } from '../../base/core/report.js';
-import { tryOrUndefined } from '../../base/core/callback-results.js';
-import { inMicrotask } from '../../base/core/microtask.js';
-import type { ReplicatedLogStatus } from '../log/replicated-log.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
+import { inMicrotask } from '../../base/core/microtask.ts';
+import type { ReplicatedLogStatus } from '../log/replicated-log.ts';
 
 /** How much of one limited resource a member uses. Plain data. */
 export interface Capacity {

@@ -2,13 +2,13 @@
  * Records the changes that commands make to a replicated state's collections, so that they can be rolled back if a
  * command throws, or applied on other members.
  */
-import { QuorateError } from '../../base/core/errors.js';
-import { warnOnce } from '../../base/core/report.js';
-import type { Collection } from './collections/collection.js';
-import type { Range, StateKey } from './collections/keys.js';
-import { CopyOnRead, type ValueOwner } from './copy-on-read.js';
-import { copySealed, hasBytes } from './seal.js';
-import type { WriteGuard } from './write-guard.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { warnOnce } from '../../base/core/report.ts';
+import type { Collection } from './collections/collection.ts';
+import type { Range, StateKey } from './collections/keys.ts';
+import { CopyOnRead, type ValueOwner } from './copy-on-read.ts';
+import { copySealed, hasBytes } from './seal.ts';
+import type { WriteGuard } from './write-guard.ts';
 
 /**
  * An ordered list of changes, flattened to five values each: the collection, the position and old value for `undo`, and

@@ -1,24 +1,24 @@
-import type { Clock } from '../../base/core/clock.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import type { FixedMembers } from '../../base/core/members.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reporter, type ReportOptions } from '../../base/core/report.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
-import type { Transport } from '../../base/core/transport.js';
-import { closeAfterDrain } from '../../base/waiting/work.js';
-import { checkGroup } from '../../io/driver/group.js';
-import { checkReporting } from '../../io/driver/node-options.js';
-import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
-import type { CallResult } from './call-result.js';
-import { Caller, type CallSettings } from './caller.js';
-import { clusterCalls, type ClusterCalls, type OperatorRoute } from './cluster/calls.js';
-import { prefixOfPart } from './combine.js';
-import type { AnyState, Calls } from './define.js';
-import { every } from './every.js';
-import { openStateRequests, payloadLimitOf } from './service.js';
-import { READ } from './watches/protocol.js';
-import { Watches, type WatchOptions, type WatchQuery } from './watches/watches.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import type { FixedMembers } from '../../base/core/members.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { reporter, type ReportOptions } from '../../base/core/report.ts';
+import { checkClock, systemRandom } from '../../base/core/system.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { closeAfterDrain } from '../../base/waiting/work.ts';
+import { checkGroup } from '../../io/driver/group.ts';
+import { checkReporting } from '../../io/driver/node-options.ts';
+import { LeaderRoute, type AskOptions } from '../sessions/leader-route.ts';
+import type { CallResult } from './call-result.ts';
+import { Caller, type CallSettings } from './caller.ts';
+import { clusterCalls, type ClusterCalls, type OperatorRoute } from './cluster/calls.ts';
+import { prefixOfPart } from './combine.ts';
+import type { AnyState, Calls } from './define.ts';
+import { every } from './every.ts';
+import { openStateRequests, payloadLimitOf } from './service.ts';
+import { READ } from './watches/protocol.ts';
+import { Watches, type WatchOptions, type WatchQuery } from './watches/watches.ts';
 
 /** Options shared by members and clients. */
 export interface ClientSettings<State extends AnyState = AnyState> extends ReportOptions {

@@ -2,13 +2,13 @@
  * Protects the time that commands see (`context.time`) from one wrong clock. Members poll each other's clocks, and
  * follow the majority. A difference above `JUMP_MS` counts as a clock error.
  */
-import { JUMP_MS } from '../../base/clock/steady.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { deferred, waitAtMost } from '../../base/waiting/index.js';
-import type { MemberProblem } from '../log/problems.js';
-import { every } from './every.js';
-import type { StateClock } from './state-clock.js';
+import { JUMP_MS } from '../../base/clock/steady.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { deferred, waitAtMost } from '../../base/waiting/index.ts';
+import type { MemberProblem } from '../log/problems.ts';
+import { every } from './every.ts';
+import type { StateClock } from './state-clock.ts';
 
 /** Options of a {@link ClockCheck}. */
 export interface ClockCheckOptions {

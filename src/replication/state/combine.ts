@@ -1,4 +1,4 @@
-import type { AnyState } from './define.js';
+import type { AnyState } from './define.ts';
 
 /** The version of a program that defines no state of its own. Such a member does not affect the data version. */
 export const NO_STATE = 0;

@@ -1,14 +1,14 @@
-import type { Clock } from '../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { tracesRequests } from '../../io/requests/traced.js';
-import type { SessionAnswer } from '../sessions/answer.js';
-import { BatchedCalls, type RetriedCall } from '../sessions/attempts.js';
-import { proposeAttempt, type Proposer } from '../sessions/retrying-call.js';
-import { noBatchesError } from '../sessions/leader-route.js';
-import { Batcher } from './batcher.js';
-import { encodeBatch } from './batch.js';
-import type { CallResult } from './call-result.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { tracesRequests } from '../../io/requests/traced.ts';
+import type { SessionAnswer } from '../sessions/answer.ts';
+import { BatchedCalls, type RetriedCall } from '../sessions/attempts.ts';
+import { proposeAttempt, type Proposer } from '../sessions/retrying-call.ts';
+import { noBatchesError } from '../sessions/leader-route.ts';
+import { Batcher } from './batcher.ts';
+import { encodeBatch } from './batch.ts';
+import type { CallResult } from './call-result.ts';
 
 type CommandAnswer = SessionAnswer<CallResult>;
 

@@ -1,21 +1,21 @@
 /** The path of a client's command on a member, from the request to its proposal in the replicated log. */
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { trace, tracingChannel, type TracedProposal } from '../../io/requests/traced.js';
-import type { ReplicatedLog } from '../log/replicated-log.js';
-import { noBatchesError } from '../sessions/leader-route.js';
-import { plainCommand } from '../sessions/session-command.js';
-import { splitBatch, encodeBatch, isBatch, stampedBatch } from './batch.js';
-import { Batcher } from './batcher.js';
-import { notRunError, type CommandAnswer } from './call-result.js';
-import { withTimestamp } from './calls/stamp.js';
-import { encodeCall } from './command.js';
-import type { CollectionMachine } from './machine.js';
-import type { Peers } from './peers.js';
-import { UPDATES } from './programs.js';
-import type { Dispatcher } from './updates/dispatcher.js';
-import type { LogKind } from './updates/log-kind.js';
-import type { Versions } from './versions.js';
-import { READ } from './watches/protocol.js';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { trace, tracingChannel, type TracedProposal } from '../../io/requests/traced.ts';
+import type { ReplicatedLog } from '../log/replicated-log.ts';
+import { noBatchesError } from '../sessions/leader-route.ts';
+import { plainCommand } from '../sessions/session-command.ts';
+import { splitBatch, encodeBatch, isBatch, stampedBatch } from './batch.ts';
+import { Batcher } from './batcher.ts';
+import { notRunError, type CommandAnswer } from './call-result.ts';
+import { withTimestamp } from './calls/stamp.ts';
+import { encodeCall } from './command.ts';
+import type { CollectionMachine } from './machine.ts';
+import type { Peers } from './peers.ts';
+import { UPDATES } from './programs.ts';
+import type { Dispatcher } from './updates/dispatcher.ts';
+import type { LogKind } from './updates/log-kind.ts';
+import type { Versions } from './versions.ts';
+import { READ } from './watches/protocol.ts';
 
 /** The dependencies of a {@link CommandService}. */
 export interface CommandServiceOptions {

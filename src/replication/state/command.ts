@@ -1,8 +1,8 @@
-import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
-import { copyBytes } from '../../base/core/bytes.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { toRefusal, type Refusal } from './call-result.js';
-import { readValue, skipValue, writeValue } from './values.js';
+import { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
+import { copyBytes } from '../../base/core/bytes.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { toRefusal, type Refusal } from './call-result.ts';
+import { readValue, skipValue, writeValue } from './values.ts';
 
 /** A call of a state function, as it is sent and logged. */
 export interface StateCall {

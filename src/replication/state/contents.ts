@@ -1,12 +1,12 @@
-import { QuorateError } from '../../base/core/errors.js';
-import type { Collection } from './collections/collection.js';
-import type { AnyState } from './define.js';
-import { Outages } from './outages.js';
-import { Programs } from './programs.js';
-import { encodeSnapshot, readSnapshot } from './snapshot.js';
-import { Store, type Warn } from './store.js';
-import { Speculation } from './updates/speculation.js';
-import type { UpdateChain } from './updates/update.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import type { Collection } from './collections/collection.ts';
+import type { AnyState } from './define.ts';
+import { Outages } from './outages.ts';
+import { Programs } from './programs.ts';
+import { encodeSnapshot, readSnapshot } from './snapshot.ts';
+import { Store, type Warn } from './store.ts';
+import { Speculation } from './updates/speculation.ts';
+import type { UpdateChain } from './updates/update.ts';
 
 /**
  * A member's copy of a state, without the sessions. Restoring a snapshot replaces the whole object. The log holds

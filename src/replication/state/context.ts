@@ -1,5 +1,5 @@
-import { QuorateError } from '../../base/core/errors.js';
-import { nextRandom, seedRandom, type RandomState } from '../../base/core/random.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { nextRandom, seedRandom, type RandomState } from '../../base/core/random.ts';
 
 /** The context that a query gets along with the collections. */
 export interface QueryContext {

@@ -2,9 +2,9 @@
  * Stored values are frozen, but JavaScript cannot freeze a byte array. So a command gets copies of the bytes that it
  * reads, and any changes to the copies are stored when it ends.
  */
-import { equalBytes, isBytes } from '../../base/core/bytes.js';
-import { copyForStorage } from './collections/stored-value.js';
-import { copySealed } from './seal.js';
+import { equalBytes, isBytes } from '../../base/core/bytes.ts';
+import { copyForStorage } from './collections/stored-value.ts';
+import { copySealed } from './seal.ts';
 
 /**
  * A collection whose byte values are copied on read. A position is a map key, or a sequence number in a

@@ -1,9 +1,9 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptions } from '../../base/core/options.js';
-import type { Part } from './cluster/groups.js';
-import type { CollectionKind } from './collections/collection.js';
-import type { CommandContext, QueryContext } from './context.js';
-import type { Plain, PlainResults } from './plain.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptions } from '../../base/core/options.ts';
+import type { Part } from './cluster/groups.ts';
+import type { CollectionKind } from './collections/collection.ts';
+import type { CommandContext, QueryContext } from './context.ts';
+import type { Plain, PlainResults } from './plain.ts';
 
 /** The collections of a state, by name. */
 export type Collections = Readonly<Record<string, CollectionKind>>;

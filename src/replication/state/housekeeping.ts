@@ -2,19 +2,19 @@
  * The internal commands that a member of a replicated state proposes by itself. One of them switches the log's format:
  * from calls, which every member runs, to updates, which are the changes that the primary computed.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { warn, type LogOptions, type Report } from '../../base/core/report.js';
-import { WakeablePause } from '../../base/waiting/index.js';
-import { isExpectedError } from '../../io/driver/node-events.js';
-import type { ReplicatedLog } from '../log/replicated-log.js';
-import { resolveLimits, type SessionLimits } from '../sessions/limits.js';
-import { plainCommand, sessionLimits } from '../sessions/session-command.js';
-import { encodeCall, type StateCall } from './command.js';
-import type { CommandService } from './command-service.js';
-import type { CollectionMachine } from './machine.js';
-import { announcement, BATCHES } from './programs.js';
-import type { LogKind } from './updates/log-kind.js';
-import type { Versions } from './versions.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { warn, type LogOptions, type Report } from '../../base/core/report.ts';
+import { WakeablePause } from '../../base/waiting/index.ts';
+import { isExpectedError } from '../../io/driver/node-events.ts';
+import type { ReplicatedLog } from '../log/replicated-log.ts';
+import { resolveLimits, type SessionLimits } from '../sessions/limits.ts';
+import { plainCommand, sessionLimits } from '../sessions/session-command.ts';
+import { encodeCall, type StateCall } from './command.ts';
+import type { CommandService } from './command-service.ts';
+import type { CollectionMachine } from './machine.ts';
+import { announcement, BATCHES } from './programs.ts';
+import type { LogKind } from './updates/log-kind.ts';
+import type { Versions } from './versions.ts';
 
 /** The dependencies of {@link Housekeeping}. */
 export interface HousekeepingOptions {

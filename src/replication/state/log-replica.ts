@@ -2,38 +2,38 @@
  * Assembles one member of a replicated state around an open consensus node: it serves clients, makes the member's own
  * calls and watches, and runs the background maintenance.
  */
-import { isBytes } from '../../base/core/bytes.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import type { Journal } from '../../base/core/journal.js';
-import type { Transport } from '../../base/core/transport.js';
-import { WakeablePause, holdProcessUntil, withTimeout } from '../../base/waiting/index.js';
-import { Lifetime } from '../../base/waiting/lifetime.js';
-import { closeAfterDrain } from '../../base/waiting/work.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import { markCallResult } from '../../base/core/outcome.js';
-import type { ChannelRequests, Requests } from '../../io/requests/request.js';
-import { restrictToOwnCluster } from '../log/cluster-requests.js';
-import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.js';
-import { LeaderNotifier } from '../sessions/leader-notifier.js';
-import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
-import { unwrapResult, type CallResult } from './call-result.js';
-import { Caller, type CallSettings } from './caller.js';
-import type { CapacityMonitor } from './capacity.js';
-import { createPartClients, type CheckedSettings, type WithParts } from './client.js';
-import { clusterCalls, type ClusterCalls } from './cluster/calls.js';
-import { announceGroup } from './cluster/groups.js';
-import type { ServeBackup } from './cluster/service.js';
-import type { StateCall } from './command.js';
-import type { Gate } from './command-service.js';
-import type { AnyState, Calls, LocalQueries } from './define.js';
-import type { StateSessionLimits } from './housekeeping.js';
-import type { CollectionMachine } from './machine.js';
-import type { Peers } from './peers.js';
-import type { LogReplicaOptions, Replica, ReplicaNode, StateStatus } from './replica.js';
-import { openStateRequests, payloadLimitOf, StateService } from './service.js';
-import { ReplicaMaintenance } from './maintenance.js';
-import { WatchHub } from './watches/hub.js';
-import { Watches, type WatchQuery } from './watches/watches.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import type { Journal } from '../../base/core/journal.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { WakeablePause, holdProcessUntil, withTimeout } from '../../base/waiting/index.ts';
+import { Lifetime } from '../../base/waiting/lifetime.ts';
+import { closeAfterDrain } from '../../base/waiting/work.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import { markCallResult } from '../../base/core/outcome.ts';
+import type { ChannelRequests, Requests } from '../../io/requests/request.ts';
+import { restrictToOwnCluster } from '../log/cluster-requests.ts';
+import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.ts';
+import { LeaderNotifier } from '../sessions/leader-notifier.ts';
+import { LeaderRoute, type AskOptions } from '../sessions/leader-route.ts';
+import { unwrapResult, type CallResult } from './call-result.ts';
+import { Caller, type CallSettings } from './caller.ts';
+import type { CapacityMonitor } from './capacity.ts';
+import { createPartClients, type CheckedSettings, type WithParts } from './client.ts';
+import { clusterCalls, type ClusterCalls } from './cluster/calls.ts';
+import { announceGroup } from './cluster/groups.ts';
+import type { ServeBackup } from './cluster/service.ts';
+import type { StateCall } from './command.ts';
+import type { Gate } from './command-service.ts';
+import type { AnyState, Calls, LocalQueries } from './define.ts';
+import type { StateSessionLimits } from './housekeeping.ts';
+import type { CollectionMachine } from './machine.ts';
+import type { Peers } from './peers.ts';
+import type { LogReplicaOptions, Replica, ReplicaNode, StateStatus } from './replica.ts';
+import { openStateRequests, payloadLimitOf, StateService } from './service.ts';
+import { ReplicaMaintenance } from './maintenance.ts';
+import { WatchHub } from './watches/hub.ts';
+import { Watches, type WatchQuery } from './watches/watches.ts';
 
 /** The components of a replica. */
 export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal'> {

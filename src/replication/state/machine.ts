@@ -1,30 +1,30 @@
 /** Applies a replicated log to the collections of a user-defined state, and runs queries on them. */
-import { messagePackCodec } from '../../base/codec/messagepack.js';
-import type { Clock } from '../../base/core/clock.js';
-import { createWarnOnce, type LogOptions } from '../../base/core/report.js';
-import { checkClock } from '../../base/core/system.js';
-import { soon } from '../../base/waiting/index.js';
-import { proposalLostError } from '../log/log-errors.js';
-import type { CommittedCommand, StateMachine } from '../log/state-machine.js';
-import { requireKnownRules } from '../sessions/rules.js';
-import { parseSessionCommand } from '../sessions/session-command.js';
-import { isSmall, WrappedMachine, type SessionMachineStatus } from '../sessions/with-sessions.js';
-import { splitBatch, isBatch } from './batch.js';
-import type { CommandAnswer, CallResult } from './call-result.js';
-import { CallLog } from './calls/call-log.js';
-import type { CommandEffects } from './calls/comparison.js';
-import { withTimestamp, startOfCommand } from './calls/stamp.js';
-import type { ChangeVisitor, ReadTracker } from './change-log.js';
-import { belongsToPart } from './combine.js';
-import { nameOfCall, readCall, unknownFunction, type StateCall } from './command.js';
-import { StateContents } from './contents.js';
-import type { AnyState } from './define.js';
-import { ANNOUNCEMENT, BATCHES, UPDATES, type Programs } from './programs.js';
-import { StateClock } from './state-clock.js';
-import { isEmpty, type Warn } from './store.js';
-import { beginFormatSwitch, type FormatSwitch } from './updates/changeover.js';
-import { UpdateLog, NOT_APPLIED } from './updates/update-log.js';
-import { isEpochStart, isPart } from './updates/update.js';
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { createWarnOnce, type LogOptions } from '../../base/core/report.ts';
+import { checkClock } from '../../base/core/system.ts';
+import { soon } from '../../base/waiting/index.ts';
+import { proposalLostError } from '../log/log-errors.ts';
+import type { CommittedCommand, StateMachine } from '../log/state-machine.ts';
+import { requireKnownRules } from '../sessions/rules.ts';
+import { parseSessionCommand } from '../sessions/session-command.ts';
+import { isSmall, WrappedMachine, type SessionMachineStatus } from '../sessions/with-sessions.ts';
+import { splitBatch, isBatch } from './batch.ts';
+import type { CommandAnswer, CallResult } from './call-result.ts';
+import { CallLog } from './calls/call-log.ts';
+import type { CommandEffects } from './calls/comparison.ts';
+import { withTimestamp, startOfCommand } from './calls/stamp.ts';
+import type { ChangeVisitor, ReadTracker } from './change-log.ts';
+import { belongsToPart } from './combine.ts';
+import { nameOfCall, readCall, unknownFunction, type StateCall } from './command.ts';
+import { StateContents } from './contents.ts';
+import type { AnyState } from './define.ts';
+import { ANNOUNCEMENT, BATCHES, UPDATES, type Programs } from './programs.ts';
+import { StateClock } from './state-clock.ts';
+import { isEmpty, type Warn } from './store.ts';
+import { beginFormatSwitch, type FormatSwitch } from './updates/changeover.ts';
+import { UpdateLog, NOT_APPLIED } from './updates/update-log.ts';
+import { isEpochStart, isPart } from './updates/update.ts';
 
 /** Options of a {@link CollectionMachine}. */
 export interface StateMachineOptions extends LogOptions {

@@ -1,29 +1,29 @@
 /** Creates and connects the components that keep a member of a replicated state in step with its cluster. */
-import type { Cancel } from '../../base/core/clock.js';
-import { QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { resolveLogOption, reporter, warn, type Report } from '../../base/core/report.js';
-import { inMicrotask } from '../../base/core/microtask.js';
-import { isExpectedError } from '../../io/driver/node-events.js';
-import { snapshotAtOnce } from '../log/node-internals.js';
-import type { MemberProblem } from '../log/problems.js';
-import { EffectComparison } from './calls/comparison.js';
-import type { CheckedSettings } from './client.js';
-import { ClockCheck } from './clock-check.js';
-import { CommandService } from './command-service.js';
-import { every } from './every.js';
-import { Housekeeping } from './housekeeping.js';
-import type { ReplicaParts } from './log-replica.js';
-import { Peers } from './peers.js';
-import type { ReplicaNode } from './replica.js';
-import { RollbackGuard } from './rollback-guard.js';
-import { EFFECTS, TIME_OF_DAY } from './service.js';
-import type { Warn } from './store.js';
-import { finishFormatSwitch, type FormatSwitch } from './updates/changeover.js';
-import { Dispatcher } from './updates/dispatcher.js';
-import { LogKind } from './updates/log-kind.js';
-import { Versions } from './versions.js';
-import { READ, type ReadAnswer } from './watches/protocol.js';
+import type { Cancel } from '../../base/core/clock.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { resolveLogOption, reporter, warn, type Report } from '../../base/core/report.ts';
+import { inMicrotask } from '../../base/core/microtask.ts';
+import { isExpectedError } from '../../io/driver/node-events.ts';
+import { snapshotAtOnce } from '../log/node-internals.ts';
+import type { MemberProblem } from '../log/problems.ts';
+import { EffectComparison } from './calls/comparison.ts';
+import type { CheckedSettings } from './client.ts';
+import { ClockCheck } from './clock-check.ts';
+import { CommandService } from './command-service.ts';
+import { every } from './every.ts';
+import { Housekeeping } from './housekeeping.ts';
+import type { ReplicaParts } from './log-replica.ts';
+import { Peers } from './peers.ts';
+import type { ReplicaNode } from './replica.ts';
+import { RollbackGuard } from './rollback-guard.ts';
+import { EFFECTS, TIME_OF_DAY } from './service.ts';
+import type { Warn } from './store.ts';
+import { finishFormatSwitch, type FormatSwitch } from './updates/changeover.ts';
+import { Dispatcher } from './updates/dispatcher.ts';
+import { LogKind } from './updates/log-kind.ts';
+import { Versions } from './versions.ts';
+import { READ, type ReadAnswer } from './watches/protocol.ts';
 
 /** Options of {@link ReplicaMaintenance}. */
 export interface MaintenanceOptions {

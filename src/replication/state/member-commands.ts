@@ -1,16 +1,16 @@
 /** A member's own commands overcome two refusals that are final for a client, so that the member can always start. */
-import { isQuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { encodeSessionCommand } from '../sessions/session-command.js';
-import { isBatch, splitBatch } from './batch.js';
-import { notRunError, type CommandAnswer } from './call-result.js';
-import { belongsToPart } from './combine.js';
-import type { CommandService } from './command-service.js';
-import type { CollectionMachine } from './machine.js';
-import type { Peers } from './peers.js';
-import type { Dispatcher } from './updates/dispatcher.js';
-import { READ } from './watches/protocol.js';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { encodeSessionCommand } from '../sessions/session-command.ts';
+import { isBatch, splitBatch } from './batch.ts';
+import { notRunError, type CommandAnswer } from './call-result.ts';
+import { belongsToPart } from './combine.ts';
+import type { CommandService } from './command-service.ts';
+import type { CollectionMachine } from './machine.ts';
+import type { Peers } from './peers.ts';
+import type { Dispatcher } from './updates/dispatcher.ts';
+import { READ } from './watches/protocol.ts';
 
 /** The components that {@link proposeForMember} uses. */
 export interface MemberCommandParts {

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Transport } from '../../base/core/transport.js';
-import type { RequestHooks } from '../../io/requests/late-requests.js';
-import type { ChannelRequests, RequestOptions } from '../../io/requests/request.js';
-import type { ReplicatedLog, ReplicatedLogStatus } from '../log/replicated-log.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import type { RequestHooks } from '../../io/requests/late-requests.ts';
+import type { ChannelRequests, RequestOptions } from '../../io/requests/request.ts';
+import type { ReplicatedLog, ReplicatedLogStatus } from '../log/replicated-log.ts';
 
 /**
  * A member's view of the other members, and its requests to them. Caches the log's status, since reading that costs

@@ -3,9 +3,9 @@
  * versions in the log. The log holds either calls, which every member runs, or updates, which are the changes that the
  * primary computed.
  */
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Refusal } from './call-result.js';
-import type { StateCall } from './command.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Refusal } from './call-result.ts';
+import type { StateCall } from './command.ts';
 
 /** The internal command by which a member announces its program. No user function can have this name. */
 export const ANNOUNCEMENT = '$program';

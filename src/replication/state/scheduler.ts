@@ -2,16 +2,16 @@
  * TTLs and scheduled commands of a replicated state. Each has a slot in the timetable: its due time, followed by two
  * tiebreakers that keep the order deterministic.
  */
-import { QuorateError } from '../../base/core/errors.js';
-import type { Collection } from './collections/collection.js';
-import { ExpiredEntries } from './collections/expired.js';
-import { timeOfExpiry, type Expiries, type Expiry } from './collections/expiry.js';
-import { isBefore, type StateKey } from './collections/keys.js';
-import type { MapCollection } from './collections/map-collection.js';
-import { SCHEDULE } from './collections/schedule.js';
-import type { ExpirySlot, Timetable } from './collections/timetable.js';
-import type { StateCall } from './command.js';
-import type { CommandContext } from './context.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import type { Collection } from './collections/collection.ts';
+import { ExpiredEntries } from './collections/expired.ts';
+import { timeOfExpiry, type Expiries, type Expiry } from './collections/expiry.ts';
+import { isBefore, type StateKey } from './collections/keys.ts';
+import type { MapCollection } from './collections/map-collection.ts';
+import { SCHEDULE } from './collections/schedule.ts';
+import type { ExpirySlot, Timetable } from './collections/timetable.ts';
+import type { StateCall } from './command.ts';
+import type { CommandContext } from './context.ts';
 
 /**
  * Overdue calls run before client commands, and may schedule further calls that are already overdue. So that clients

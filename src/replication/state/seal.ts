@@ -1,10 +1,10 @@
 /** Sealing a value validates it as plain data, and makes a deep-frozen copy that a replicated state can store. */
-import { NotEncodableError } from '../../base/codec/encode-error.js';
-import { warnOnToString } from '../../base/codec/not-a-buffer.js';
-import { isBytes } from '../../base/core/bytes.js';
-import { shared } from '../../base/core/copies.js';
-import { isPlain } from '../../base/core/is-plain.js';
-import { wellFormed } from '../../base/core/key.js';
+import { NotEncodableError } from '../../base/codec/encode-error.ts';
+import { warnOnToString } from '../../base/codec/not-a-buffer.ts';
+import { isBytes } from '../../base/core/bytes.ts';
+import { shared } from '../../base/core/copies.ts';
+import { isPlain } from '../../base/core/is-plain.ts';
+import { wellFormed } from '../../base/core/key.ts';
 
 /** The nesting limit of the codec. */
 const MAX_DEPTH = 64;

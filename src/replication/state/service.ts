@@ -2,34 +2,34 @@
  * The request handler of a member of a replicated state. It classifies each request as a command, a query, a watch, or
  * an administrative or internal request, and passes it to the right component.
  */
-import { isBytes } from '../../base/core/bytes.js';
-import type { Clock } from '../../base/core/clock.js';
-import { MalformedError, QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Transport } from '../../base/core/transport.js';
-import { groupChannelName, maxPayloadBytes } from '../../io/driver/group.js';
-import { applyRedirect } from '../../io/driver/member-addresses.js';
-import { ChannelRequests, type RequestsOptions } from '../../io/requests/request.js';
-import type { RequestContext } from '../../io/requests/serve.js';
-import type { ReplicatedLog } from '../log/replicated-log.js';
-import { callEndedError, type RetriedCall } from '../sessions/attempts.js';
-import { isLeaderPoll, type LeaderNotifier } from '../sessions/leader-notifier.js';
-import type { CommandAnswer } from './call-result.js';
-import { handleClusterRequest, isClusterRequest, notAnOperatorError, type ClusterParts } from './cluster/service.js';
-import { belongsToPart } from './combine.js';
-import { decodeCall, nameOfCall } from './command.js';
-import type { CommandService } from './command-service.js';
-import type { CollectionMachine } from './machine.js';
-import { proposeForMember } from './member-commands.js';
-import { GRACE_MS, isOverdue, waitForOverdue } from './overdue.js';
-import type { Peers } from './peers.js';
-import type { Dispatcher, MemberRequest } from './updates/dispatcher.js';
-import { parseSlowRun } from './updates/lost-runs.js';
-import { isKindConflict, type Versions } from './versions.js';
-import { WatchForwarder } from './watches/forwarder.js';
-import type { WatchHub } from './watches/hub.js';
-import { READ, type ReadAnswer, type WatchRequest } from './watches/protocol.js';
-import { HeldRounds } from './watches/rounds.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { MalformedError, QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { groupChannelName, maxPayloadBytes } from '../../io/driver/group.ts';
+import { applyRedirect } from '../../io/driver/member-addresses.ts';
+import { ChannelRequests, type RequestsOptions } from '../../io/requests/request.ts';
+import type { RequestContext } from '../../io/requests/serve.ts';
+import type { ReplicatedLog } from '../log/replicated-log.ts';
+import { callEndedError, type RetriedCall } from '../sessions/attempts.ts';
+import { isLeaderPoll, type LeaderNotifier } from '../sessions/leader-notifier.ts';
+import type { CommandAnswer } from './call-result.ts';
+import { handleClusterRequest, isClusterRequest, notAnOperatorError, type ClusterParts } from './cluster/service.ts';
+import { belongsToPart } from './combine.ts';
+import { decodeCall, nameOfCall } from './command.ts';
+import type { CommandService } from './command-service.ts';
+import type { CollectionMachine } from './machine.ts';
+import { proposeForMember } from './member-commands.ts';
+import { GRACE_MS, isOverdue, waitForOverdue } from './overdue.ts';
+import type { Peers } from './peers.ts';
+import type { Dispatcher, MemberRequest } from './updates/dispatcher.ts';
+import { parseSlowRun } from './updates/lost-runs.ts';
+import { isKindConflict, type Versions } from './versions.ts';
+import { WatchForwarder } from './watches/forwarder.ts';
+import type { WatchHub } from './watches/hub.ts';
+import { READ, type ReadAnswer, type WatchRequest } from './watches/protocol.ts';
+import { HeldRounds } from './watches/rounds.ts';
 
 /** A query, answered with a `CallResult`. With `local`, the member answers from its own, possibly stale, data. */
 export interface QueryRequest {

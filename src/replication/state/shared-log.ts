@@ -1,10 +1,10 @@
-import { joinBytes } from '../../base/core/bytes.js';
-import { QuorateError } from '../../base/core/errors.js';
-import { INTERNALS, internalsOf } from '../log/node-internals.js';
-import type { CommittedCommand, StateMachine } from '../log/state-machine.js';
-import { encodeCount, SnapshotReader } from '../sessions/snapshot-reader.js';
-import type { CommandAnswer } from './call-result.js';
-import type { ReplicaNode } from './replica.js';
+import { joinBytes } from '../../base/core/bytes.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import { INTERNALS, internalsOf } from '../log/node-internals.ts';
+import type { CommittedCommand, StateMachine } from '../log/state-machine.ts';
+import { encodeCount, SnapshotReader } from '../sessions/snapshot-reader.ts';
+import type { CommandAnswer } from './call-result.ts';
+import type { ReplicaNode } from './replica.ts';
 
 /*
  * Several state machines share one log, and the first byte of an entry selects its machine. Entries of the host

@@ -2,14 +2,14 @@
  * The snapshot format of a replicated state. It depends on what the state's log holds: calls, which every member runs,
  * or updates, which are the changes that the primary computed.
  */
-import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
-import { MalformedError } from '../../base/core/errors.js';
-import { decodeBlocks, encodeBlock } from '../../io/driver/blocks.js';
-import type { Collection } from './collections/collection.js';
-import type { ProgramVersionInfo } from './programs.js';
-import type { Store } from './store.js';
-import type { UpdateChain } from './updates/update.js';
-import { readValue, writeValue } from './values.js';
+import { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
+import { MalformedError } from '../../base/core/errors.ts';
+import { decodeBlocks, encodeBlock } from '../../io/driver/blocks.ts';
+import type { Collection } from './collections/collection.ts';
+import type { ProgramVersionInfo } from './programs.ts';
+import type { Store } from './store.ts';
+import type { UpdateChain } from './updates/update.ts';
+import { readValue, writeValue } from './values.ts';
 
 /** The header of a snapshot: all state outside the collections. */
 export interface SnapshotHead {

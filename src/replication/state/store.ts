@@ -2,25 +2,25 @@
  * Holds the collections of a replicated state, and runs its commands, queries and migrations on them. A command's
  * writes are recorded in `changes`, where `takeBack` rolls them back and `keep` commits them.
  */
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import type { WarnOnce } from '../../base/core/report.js';
-import { StateScheduler } from './scheduler.js';
-import { fieldOf, isRefused, toRefusal, requireSync, type CallResult } from './call-result.js';
-import { ChangeLog } from './change-log.js';
-import type { Collection, CollectionKind } from './collections/collection.js';
-import { counter } from './collections/counter.js';
-import { map } from './collections/map.js';
-import { orderedMap } from './collections/ordered-map.js';
-import { queue } from './collections/queue.js';
-import { schedule } from './collections/schedule.js';
-import { Timetable } from './collections/timetable.js';
-import { belongsToPart, prefixOfPart } from './combine.js';
-import type { StateCall } from './command.js';
-import { StateContext, type QueryContext } from './context.js';
-import { isName, type AnyState, type CollectionOf, type Collections } from './define.js';
-import { seal } from './seal.js';
-import type { NamedCollection } from './snapshot.js';
-import { WriteGuard } from './write-guard.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import type { WarnOnce } from '../../base/core/report.ts';
+import { StateScheduler } from './scheduler.ts';
+import { fieldOf, isRefused, toRefusal, requireSync, type CallResult } from './call-result.ts';
+import { ChangeLog } from './change-log.ts';
+import type { Collection, CollectionKind } from './collections/collection.ts';
+import { counter } from './collections/counter.ts';
+import { map } from './collections/map.ts';
+import { orderedMap } from './collections/ordered-map.ts';
+import { queue } from './collections/queue.ts';
+import { schedule } from './collections/schedule.ts';
+import { Timetable } from './collections/timetable.ts';
+import { belongsToPart, prefixOfPart } from './combine.ts';
+import type { StateCall } from './command.ts';
+import { StateContext, type QueryContext } from './context.ts';
+import { isName, type AnyState, type CollectionOf, type Collections } from './define.ts';
+import { seal } from './seal.ts';
+import type { NamedCollection } from './snapshot.ts';
+import { WriteGuard } from './write-guard.ts';
 
 /** Receives warnings about bugs in state functions. */
 export type Warn = (warning: QuorateError) => void;

@@ -1,8 +1,8 @@
-import type { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
-import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { warnOnToString } from '../../base/codec/not-a-buffer.js';
-import { isBytes } from '../../base/core/bytes.js';
-import { MalformedError } from '../../base/core/errors.js';
+import type { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
+import { warnOnToString } from '../../base/codec/not-a-buffer.ts';
+import { isBytes } from '../../base/core/bytes.ts';
+import { MalformedError } from '../../base/core/errors.ts';
 
 /*
  * In commands and snapshots, a value is a type byte followed by its data. Strings and bytes are the most common, and

@@ -2,18 +2,18 @@
  * Rolling upgrades of a state's data format. Each member announces the version of its program (the application's code)
  * in the log, and the data is migrated or reverted to the version that most voters want.
  */
-import { QuorateError } from '../../base/core/errors.js';
-import { wellFormed } from '../../base/core/key.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { MemberProblem } from '../log/problems.js';
-import { belongsToPart, NO_STATE } from './combine.js';
-import { nameOfCall } from './command.js';
-import type { AnyState } from './define.js';
-import type { CollectionMachine } from './machine.js';
-import type { Peers } from './peers.js';
-import { BATCHES, UPDATES, type ProgramVersionInfo } from './programs.js';
-import type { RollbackGuard } from './rollback-guard.js';
-import { divergedProblem, type LogKind } from './updates/log-kind.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { wellFormed } from '../../base/core/key.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { MemberProblem } from '../log/problems.ts';
+import { belongsToPart, NO_STATE } from './combine.ts';
+import { nameOfCall } from './command.ts';
+import type { AnyState } from './define.ts';
+import type { CollectionMachine } from './machine.ts';
+import type { Peers } from './peers.ts';
+import { BATCHES, UPDATES, type ProgramVersionInfo } from './programs.ts';
+import type { RollbackGuard } from './rollback-guard.ts';
+import { divergedProblem, type LogKind } from './updates/log-kind.ts';
 
 /** The dependencies of {@link Versions}. */
 export interface VersionsOptions {

@@ -1,10 +1,10 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { endsBeforeJoin, leaderIsAlive, mayVote, tallyVotes } from '../consensus/leader-log/candidates.js';
-import { send } from '../consensus/leader-log/context.js';
-import { becomeLeader } from '../consensus/leader-log/leader.js';
-import { becomeFollower, randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
-import type { AckEpoch, FollowerInfo, LeaderInfo, Vote } from './messages.js';
-import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { endsBeforeJoin, leaderIsAlive, mayVote, tallyVotes } from '../consensus/leader-log/candidates.ts';
+import { send } from '../consensus/leader-log/context.ts';
+import { becomeLeader } from '../consensus/leader-log/leader.ts';
+import { becomeFollower, randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.ts';
+import type { AckEpoch, FollowerInfo, LeaderInfo, Vote } from './messages.ts';
+import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.ts';
 
 /*
  * Discovery, the phase of Zab on which safety depends. Step numbers refer to the Zab paper, and `currentTerm` is the

@@ -1,11 +1,11 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { isEligible, leaderIsAlive, mayVote, tallyVotes } from '../consensus/leader-log/candidates.js';
-import { send } from '../consensus/leader-log/context.js';
-import { diskStalled } from '../consensus/leader-log/durability.js';
-import { randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
-import { becomeElected, join, sendFollowerInfo } from './discovery.js';
-import type { Notification, Vote } from './messages.js';
-import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { isEligible, leaderIsAlive, mayVote, tallyVotes } from '../consensus/leader-log/candidates.ts';
+import { send } from '../consensus/leader-log/context.ts';
+import { diskStalled } from '../consensus/leader-log/durability.ts';
+import { randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.ts';
+import { becomeElected, join, sendFollowerInfo } from './discovery.ts';
+import type { Notification, Vote } from './messages.ts';
+import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.ts';
 
 /*
  * Zab's fast leader election. Safety does not depend on it, and it persists nothing. It only makes it likely that a

@@ -1,9 +1,9 @@
-import type { LeaderLogCommand, LeaderLogOutput } from '../consensus/leader-log/commands.js';
-import { LeaderLogMachine } from '../consensus/leader-log/machine.js';
-import type { ZabMessage } from './messages.js';
-import { resolveOptions, type ZabOptions } from './options.js';
-import { ZAB } from './rules.js';
-import type { ZabRole, ZabState } from './state.js';
+import type { LeaderLogCommand, LeaderLogOutput } from '../consensus/leader-log/commands.ts';
+import { LeaderLogMachine } from '../consensus/leader-log/machine.ts';
+import type { ZabMessage } from './messages.ts';
+import { resolveOptions, type ZabOptions } from './options.ts';
+import { ZAB } from './rules.ts';
+import type { ZabRole, ZabState } from './state.ts';
 
 /** The outputs of a Zab machine: its decisions, and its requests to the host. @group Machine */
 export type ZabOutput = LeaderLogOutput<ZabRole>;

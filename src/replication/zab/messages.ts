@@ -1,8 +1,8 @@
 /** The election and discovery messages of Zab, ZooKeeper's atomic broadcast protocol. They keep ZooKeeper's names. */
-import type { NodeId } from '../../base/core/node-id.js';
-import { count, nodeId, bool, type ParsersByType } from '../consensus/fields.js';
-import type { LeaderLogMessage } from '../consensus/leader-log/messages.js';
-import { parseLogMessage } from '../consensus/leader-log/parse.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { count, nodeId, bool, type ParsersByType } from '../consensus/fields.ts';
+import type { LeaderLogMessage } from '../consensus/leader-log/messages.ts';
+import { parseLogMessage } from '../consensus/leader-log/parse.ts';
 
 /**
  * What Zab servers send each other. Synchronisation and broadcast use the messages of the log, whose `term` is the

@@ -1,20 +1,20 @@
-import { checkOptionKeys } from '../../base/core/options.js';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import {
   FLOW_CONTROL_KEYS,
   resolveLeaderLogNodeOptions,
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
-} from '../consensus/leader-log/node/options.js';
-import type { LeaderLogStatus } from '../consensus/leader-log/node/status.js';
-import { LeaderLogNode, type LeaderLogEvents } from '../consensus/leader-log/node/node.js';
-import { recover } from '../consensus/leader-log/recovery.js';
-import type { SetByNode } from '../log/log-machine-options.js';
-import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../log/log-options.js';
-import type { AnyStateMachine, StateMachine } from '../log/state-machine.js';
-import { ZabMachine } from './machine.js';
-import { parseMessage } from './messages.js';
-import { resolveOptions, type ZabOptions } from './options.js';
-import { initialState, type ZabRole, type ZabState } from './state.js';
+} from '../consensus/leader-log/node/options.ts';
+import type { LeaderLogStatus } from '../consensus/leader-log/node/status.ts';
+import { LeaderLogNode, type LeaderLogEvents } from '../consensus/leader-log/node/node.ts';
+import { recover } from '../consensus/leader-log/recovery.ts';
+import type { SetByNode } from '../log/log-machine-options.ts';
+import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../log/log-options.ts';
+import type { AnyStateMachine, StateMachine } from '../log/state-machine.ts';
+import { ZabMachine } from './machine.ts';
+import { parseMessage } from './messages.ts';
+import { resolveOptions, type ZabOptions } from './options.ts';
+import { initialState, type ZabRole, type ZabState } from './state.ts';
 
 /** Options of a {@link ZabNode}. */
 export interface ZabNodeOptions<Result = unknown, Machine = StateMachine<Result>>

@@ -1,14 +1,14 @@
 /** Plugs Zab's election and discovery phases into the log replication code that it shares with Raft. */
-import type { NodeId } from '../../base/core/node-id.js';
-import { isEligible, mayBeRemoved } from '../consensus/leader-log/candidates.js';
-import { send } from '../consensus/leader-log/context.js';
-import { notifyRemoved } from '../consensus/leader-log/membership.js';
-import type { Protocol } from '../consensus/leader-log/protocol.js';
-import { becomeFollower, randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
-import { handleAckEpoch, handleFollowerInfo, handleLeaderInfo, proposeEpoch, sendLeaderInfo } from './discovery.js';
-import { decide, handleNotification, lookForLeader, mayLookForLeader, broadcastVote } from './election.js';
-import type { ElectionMessage, ObserverInfo } from './messages.js';
-import { newElection, type Zab } from './state.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { isEligible, mayBeRemoved } from '../consensus/leader-log/candidates.ts';
+import { send } from '../consensus/leader-log/context.ts';
+import { notifyRemoved } from '../consensus/leader-log/membership.ts';
+import type { Protocol } from '../consensus/leader-log/protocol.ts';
+import { becomeFollower, randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.ts';
+import { handleAckEpoch, handleFollowerInfo, handleLeaderInfo, proposeEpoch, sendLeaderInfo } from './discovery.ts';
+import { decide, handleNotification, lookForLeader, mayLookForLeader, broadcastVote } from './election.ts';
+import type { ElectionMessage, ObserverInfo } from './messages.ts';
+import { newElection, type Zab } from './state.ts';
 
 /** Zab finds a leader by election and discovery, and commits the entries that a majority has stored. */
 export const ZAB: Protocol<Zab, ElectionMessage> = {

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Server } from '../consensus/leader-log/context.js';
-import { lastTerm } from '../consensus/leader-log/log.js';
-import { blankState, type LeaderLogState } from '../consensus/leader-log/state.js';
-import type { Vote, Zxid } from './messages.js';
-import { resolveOptions, type ResolvedZabOptions, type ZabOptions } from './options.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Server } from '../consensus/leader-log/context.ts';
+import { lastTerm } from '../consensus/leader-log/log.ts';
+import { blankState, type LeaderLogState } from '../consensus/leader-log/state.ts';
+import type { Vote, Zxid } from './messages.ts';
+import { resolveOptions, type ResolvedZabOptions, type ZabOptions } from './options.ts';
 
 /**
  * The current role of a server.

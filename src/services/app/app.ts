@@ -1,20 +1,20 @@
-import type { Clock } from '../../base/core/clock.js';
-import type { ReportOptions } from '../../base/core/report.js';
-import type { Database } from '../../io/sql/database.js';
-import type { StateClient } from '../../replication/state/client.js';
-import type { AnyState } from '../../replication/state/define.js';
-import type { Replica } from '../../replication/state/replica.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { ReportOptions } from '../../base/core/report.ts';
+import type { Database } from '../../io/sql/database.ts';
+import type { StateClient } from '../../replication/state/client.ts';
+import type { AnyState } from '../../replication/state/define.ts';
+import type { Replica } from '../../replication/state/replica.ts';
 import type {
   SharedRateLimiter,
   SharedRateLimiterOptions,
-} from '../../traffic/resilience/fleet/shared-rate-limiter.js';
-import type { CoordinationStore } from '../coordination/store.js';
-import type { Jobs } from '../jobs/jobs.js';
-import type { Streams } from '../stream/streams.js';
-import type { Coordinator } from '../transaction/coordinator/coordinator.js';
-import type { CoordinatorOptions } from '../transaction/coordinator/options.js';
-import type { AnySaga } from '../transaction/coordinator/saga.js';
-import type { TransactionStore } from '../transaction/store/store.js';
+} from '../../traffic/resilience/fleet/shared-rate-limiter.ts';
+import type { CoordinationStore } from '../coordination/store.ts';
+import type { Jobs } from '../jobs/jobs.ts';
+import type { Streams } from '../stream/streams.ts';
+import type { Coordinator } from '../transaction/coordinator/coordinator.ts';
+import type { CoordinatorOptions } from '../transaction/coordinator/options.ts';
+import type { AnySaga } from '../transaction/coordinator/saga.ts';
+import type { TransactionStore } from '../transaction/store/store.ts';
 
 /** The options of an app that do not depend on its engine. All parts report to `onError` and `log`. */
 export interface AppSettings extends ReportOptions {

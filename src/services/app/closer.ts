@@ -1,4 +1,4 @@
-import type { AppEngine } from './app.js';
+import type { AppEngine } from './app.ts';
 
 /**
  * Creates an engine's `close` function. It closes jobs and streams, then the store, whose locks their handlers may

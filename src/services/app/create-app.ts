@@ -1,17 +1,17 @@
-import { evictOldest } from '../../base/collections/evict.js';
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { checkOptions, pickOptions } from '../../base/core/options.js';
-import { reasonOf } from '../../base/core/reason.js';
-import { outageOf } from '../../io/client/outage.js';
-import type { AnyState } from '../../replication/state/define.js';
-import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-store.js';
-import type { SharedRateLimiter } from '../../traffic/resilience/fleet/shared-rate-limiter.js';
-import { holdersOf } from '../coordination/drain.js';
-import { openCoordinator, type Coordinator } from '../transaction/coordinator/coordinator.js';
-import { COMMON_KEYS, type AppEngine, type AppSettings, type AppStatus, type RunningApp } from './app.js';
-import { closeSagas, drainApp } from './drain.js';
-import { waitForEngine } from './ready.js';
+import { evictOldest } from '../../base/collections/evict.ts';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { checkOptions, pickOptions } from '../../base/core/options.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import { outageOf } from '../../io/client/outage.ts';
+import type { AnyState } from '../../replication/state/define.ts';
+import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-store.ts';
+import type { SharedRateLimiter } from '../../traffic/resilience/fleet/shared-rate-limiter.ts';
+import { holdersOf } from '../coordination/drain.ts';
+import { openCoordinator, type Coordinator } from '../transaction/coordinator/coordinator.ts';
+import { COMMON_KEYS, type AppEngine, type AppSettings, type AppStatus, type RunningApp } from './app.ts';
+import { closeSagas, drainApp } from './drain.ts';
+import { waitForEngine } from './ready.ts';
 
 /**
  * The default number of attempts for an app's jobs. With the default backoff, the retries outlast a one-hour outage.

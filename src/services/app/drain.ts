@@ -1,12 +1,12 @@
-import type { Clock } from '../../base/core/clock.js';
-import { waitAtMost } from '../../base/waiting/timeout.js';
-import { closeAfterDrain, CLOSE_MS, DRAIN_MS, workOf } from '../../base/waiting/work.js';
-import { beginDrain, drainStore } from '../coordination/drain.js';
-import type { CoordinationStore } from '../coordination/store.js';
-import { flushDeadlines } from '../engine-client/link.js';
-import type { Jobs } from '../jobs/jobs.js';
-import type { Streams } from '../stream/streams.js';
-import type { Coordinator } from '../transaction/coordinator/coordinator.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { waitAtMost } from '../../base/waiting/timeout.ts';
+import { closeAfterDrain, CLOSE_MS, DRAIN_MS, workOf } from '../../base/waiting/work.ts';
+import { beginDrain, drainStore } from '../coordination/drain.ts';
+import type { CoordinationStore } from '../coordination/store.ts';
+import { flushDeadlines } from '../engine-client/link.ts';
+import type { Jobs } from '../jobs/jobs.ts';
+import type { Streams } from '../stream/streams.ts';
+import type { Coordinator } from '../transaction/coordinator/coordinator.ts';
 
 /** The parts of an app on which the user's code runs. */
 interface DrainTargets {

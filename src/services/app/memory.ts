@@ -1,19 +1,19 @@
-import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
-import { checkClock } from '../../base/core/system.js';
-import { debtAfter, prefixOf, type Charge } from '../../traffic/resilience/fleet/limit-store.js';
+import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
+import { checkClock } from '../../base/core/system.ts';
+import { debtAfter, prefixOf, type Charge } from '../../traffic/resilience/fleet/limit-store.ts';
 import {
   SHARED_KEYS,
   SharedRateLimiter,
   type SharedRateLimiterOptions,
-} from '../../traffic/resilience/fleet/shared-rate-limiter.js';
-import { KeyedNumbers } from '../../traffic/resilience/limits/keyed-numbers.js';
-import { memoryStore } from '../coordination/memory-engine.js';
-import { LINK_KEYS, type LinkOptions } from '../engine-client/link.js';
-import { memoryJobs } from '../jobs/embedded/memory.js';
-import { memoryStreams } from '../stream/memory.js';
-import { MemoryTransactionStore } from '../transaction/store/memory.js';
-import { COMMON_KEYS, type AppEngine } from './app.js';
-import { createEngineCloser } from './closer.js';
+} from '../../traffic/resilience/fleet/shared-rate-limiter.ts';
+import { KeyedNumbers } from '../../traffic/resilience/limits/keyed-numbers.ts';
+import { memoryStore } from '../coordination/memory-engine.ts';
+import { LINK_KEYS, type LinkOptions } from '../engine-client/link.ts';
+import { memoryJobs } from '../jobs/embedded/memory.ts';
+import { memoryStreams } from '../stream/memory.ts';
+import { MemoryTransactionStore } from '../transaction/store/memory.ts';
+import { COMMON_KEYS, type AppEngine } from './app.ts';
+import { createEngineCloser } from './closer.ts';
 
 /** Creates the engine for `memory:` when the app has no `state` option, and so needs no Raft log. */
 export function memoryEngine(options: LinkOptions): AppEngine {

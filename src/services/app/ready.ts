@@ -1,12 +1,12 @@
-import { isTemporary } from '../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
-import { reasonOf } from '../../base/core/reason.js';
-import { checkClock } from '../../base/core/system.js';
-import { checkSignal, retryTemporary, withTimeout } from '../../base/waiting/index.js';
-import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.js';
-import { BACK_OFF } from '../engine-client/link.js';
-import type { AppEngine, AppSettings } from './app.js';
+import { isTemporary } from '../../base/core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import { checkClock } from '../../base/core/system.ts';
+import { checkSignal, retryTemporary, withTimeout } from '../../base/waiting/index.ts';
+import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.ts';
+import { BACK_OFF } from '../engine-client/link.ts';
+import type { AppEngine, AppSettings } from './app.ts';
 
 /** Implements `ready` for an app that is not a member: reads a key until the engine answers. */
 export async function waitForEngine(

@@ -2,12 +2,12 @@
  * Keeps each store's settings for error reporting and retries. The code that runs in the background on a store
  * (sessions, watches and locks) looks them up here, because they are not part of the public store interface.
  */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { isTemporary } from '../../base/core/error-meaning.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import { checkFunction } from '../../base/core/options.js';
-import { resolveOnError, reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
-import type { CoordinationStore } from './store.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { isTemporary } from '../../base/core/error-meaning.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { checkFunction } from '../../base/core/options.ts';
+import { resolveOnError, reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.ts';
+import type { CoordinationStore } from './store.ts';
 
 /**
  * Options of {@link createStore}, shared by all stores. They set where background failures are reported.

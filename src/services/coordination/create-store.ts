@@ -1,14 +1,14 @@
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { isInstance, sharedSymbol } from '../../base/core/copies.js';
-import { ClosedError, isQuorateError } from '../../base/core/errors.js';
-import { asInterruption } from '../../base/core/interruption.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { afterEffects } from '../../base/core/outcome.js';
-import type { Report } from '../../base/core/report.js';
-import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal, observeLease } from '../../base/waiting/index.js';
-import { closeAfterDrain } from '../../base/waiting/work.js';
-import { outageOf } from '../../io/client/outage.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
+import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
+import { asInterruption } from '../../base/core/interruption.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { afterEffects } from '../../base/core/outcome.ts';
+import type { Report } from '../../base/core/report.ts';
+import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal, observeLease } from '../../base/waiting/index.ts';
+import { closeAfterDrain } from '../../base/waiting/work.ts';
+import { outageOf } from '../../io/client/outage.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
 import {
   setStoreOptions,
   logOptionsOf,
@@ -17,7 +17,7 @@ import {
   SESSION_FAILED,
   WATCH_FAILED,
   type StoreOptions,
-} from './background.js';
+} from './background.ts';
 import {
   checkKey,
   checkPrefix,
@@ -26,12 +26,12 @@ import {
   checkValue,
   checkWriteOptions,
   copyValue,
-} from './checks.js';
-import { beginDrain, closingOf, drainStore, holdersOf, needsDrain } from './drain.js';
-import type { StoreEngine } from './engine.js';
-import type { Entry } from './entry.js';
-import type { OwnWrite, OwnWrites } from './own-writes.js';
-import { runFiniteWait } from './recipes/holders.js';
+} from './checks.ts';
+import { beginDrain, closingOf, drainStore, holdersOf, needsDrain } from './drain.ts';
+import type { StoreEngine } from './engine.ts';
+import type { Entry } from './entry.ts';
+import type { OwnWrite, OwnWrites } from './own-writes.ts';
+import { runFiniteWait } from './recipes/holders.ts';
 import {
   checkTtl,
   RenewingSession,
@@ -40,7 +40,7 @@ import {
   renewEarly,
   type Session,
   type SessionOptions,
-} from './session.js';
+} from './session.ts';
 import type {
   CoordinationStore,
   Enqueued,
@@ -52,9 +52,9 @@ import type {
   WatchEvent,
   WatchOptions,
   WriteOptions,
-} from './store.js';
-import { retryWatch } from './waits.js';
-import { watchEvents } from './watches.js';
+} from './store.ts';
+import { retryWatch } from './waits.ts';
+import { watchEvents } from './watches.ts';
 
 /**
  * Creates a store from an engine. The store validates arguments, renews sessions, and resumes watches after gaps.

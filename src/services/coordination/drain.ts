@@ -1,10 +1,10 @@
 /** Graceful shutdown of a store: the work that runs on it ends before its sessions do. */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { ClosedError, TimeoutError } from '../../base/core/errors.js';
-import { CLOSE_MS, DRAIN_MS, drainTogether, workOf } from '../../base/waiting/work.js';
-import { createStoreReporter } from './background.js';
-import { LockHolders } from './recipes/holders.js';
-import type { CoordinationStore } from './store.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { ClosedError, TimeoutError } from '../../base/core/errors.ts';
+import { CLOSE_MS, DRAIN_MS, drainTogether, workOf } from '../../base/waiting/work.ts';
+import { createStoreReporter } from './background.ts';
+import { LockHolders } from './recipes/holders.ts';
+import type { CoordinationStore } from './store.ts';
 
 const holdersByStore = /* @__PURE__ */ sharedWeakMap<CoordinationStore, LockHolders>('lockHolders');
 

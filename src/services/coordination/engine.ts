@@ -1,8 +1,8 @@
 /** The interface that a backend (etcd, Consul, Redis and others) implements to become a coordination store. */
-import type { Clock } from '../../base/core/clock.js';
-import type { Entry } from './entry.js';
-import type { Enqueued, Guard, Listing, StoreCapabilities } from './store.js';
-import type { ChangesAfter, StoreChange } from './watches.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { Entry } from './entry.ts';
+import type { Enqueued, Guard, Listing, StoreCapabilities } from './store.ts';
+import type { ChangesAfter, StoreChange } from './watches.ts';
 
 /**
  * The conditions under which a write is applied.

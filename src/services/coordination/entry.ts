@@ -1,4 +1,4 @@
-import { createDecoder, encoder, type Utf8Decoder } from '../../base/core/utf8.js';
+import { createDecoder, encoder, type Utf8Decoder } from '../../base/core/utf8.ts';
 
 /**
  * A key with its value and revision. `JSON.stringify` writes `key`, `text` and `revision`, the revision as a string.

@@ -1,6 +1,6 @@
-import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
-import type { WriteConditions } from './engine.js';
-import type { Guard } from './store.js';
+import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.ts';
+import type { WriteConditions } from './engine.ts';
+import type { Guard } from './store.ts';
 
 /** A session ended before its owner closed it. Code `session-lost`. Other processes may now hold its locks. */
 export class SessionLostError extends QuorateError {

@@ -1,7 +1,7 @@
 /** Implements the option `lazyConnect`, with which a store opens at once and connects to its server on first use. */
-import { ClosedError } from '../../base/core/errors.js';
-import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
-import type { StoreEngine } from './engine.js';
+import { ClosedError } from '../../base/core/errors.ts';
+import { unlessAborted, withAnySignal } from '../../base/waiting/index.ts';
+import type { StoreEngine } from './engine.ts';
 
 /** What a store must know about an engine before it has connected. */
 export interface EngineOutline extends Pick<StoreEngine, 'name' | 'caps' | 'clock'> {

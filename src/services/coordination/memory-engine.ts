@@ -1,14 +1,14 @@
-import type { Clock } from '../../base/core/clock.js';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.js';
-import { checkClock } from '../../base/core/system.js';
-import { WakeablePause } from '../../base/waiting/index.js';
-import type { StoreOptions } from './background.js';
-import { createStore, STORE_KEYS } from './create-store.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.js';
-import { StoredEntry, type Entry } from './entry.js';
-import { conflictError, notHeldError, SessionLostError } from './errors.js';
-import { DEFAULT_CAPS, type CoordinationStore, type Listing, type StoreCapabilities } from './store.js';
-import type { StoreChange } from './watches.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.ts';
+import { checkClock } from '../../base/core/system.ts';
+import { WakeablePause } from '../../base/waiting/index.ts';
+import type { StoreOptions } from './background.ts';
+import { createStore, STORE_KEYS } from './create-store.ts';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.ts';
+import { StoredEntry, type Entry } from './entry.ts';
+import { conflictError, notHeldError, SessionLostError } from './errors.ts';
+import { DEFAULT_CAPS, type CoordinationStore, type Listing, type StoreCapabilities } from './store.ts';
+import type { StoreChange } from './watches.ts';
 
 /** Options of {@link memoryStore}. */
 export interface MemoryStoreOptions extends StoreOptions {

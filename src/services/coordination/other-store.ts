@@ -1,9 +1,9 @@
 /**
  * Warns if one PostgreSQL database holds stores of both `connectPostgres` and `sqlStore`, which share no data or locks.
  */
-import { warn, type LogOptions } from '../../base/core/report.js';
-import { isForbidden } from '../../io/sql/errors.js';
-import type { Row } from '../../io/sql/query.js';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import { isForbidden } from '../../io/sql/errors.ts';
+import type { Row } from '../../io/sql/query.ts';
 
 /** Describes the PostgreSQL store that is being opened. */
 export interface StoreTarget extends LogOptions {

@@ -1,5 +1,5 @@
-import { linkAbort } from '../../base/waiting/index.js';
-import type { Listing } from './store.js';
+import { linkAbort } from '../../base/waiting/index.ts';
+import type { Listing } from './store.ts';
 
 /** A write by this process: a put with its revision, or a delete. */
 export interface OwnWrite {

@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.js';
-import { deferred, onAbort, sleepInBackground } from '../../base/waiting/index.js';
-import { outsideTrace } from '../../io/requests/traced.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { deferred, onAbort, sleepInBackground } from '../../base/waiting/index.ts';
+import { outsideTrace } from '../../io/requests/traced.ts';
 
 /** Options of {@link RevisionPoller}. */
 export interface RevisionPollerOptions {

@@ -1,11 +1,11 @@
-import type { Clock } from '../../base/core/clock.js';
-import { pickOptions } from '../../base/core/options.js';
-import type { EngineTlsOptions } from '../../io/client/tls.js';
-import type { StoreOptions } from './background.js';
-import { createStore, engineOf, STORE_KEYS } from './create-store.js';
-import type { StoreEngine } from './engine.js';
-import { lazyEngine, type EngineOutline } from './lazy-engine.js';
-import type { CoordinationStore } from './store.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { pickOptions } from '../../base/core/options.ts';
+import type { EngineTlsOptions } from '../../io/client/tls.ts';
+import type { StoreOptions } from './background.ts';
+import { createStore, engineOf, STORE_KEYS } from './create-store.ts';
+import type { StoreEngine } from './engine.ts';
+import { lazyEngine, type EngineOutline } from './lazy-engine.ts';
+import type { CoordinationStore } from './store.ts';
 
 /** Options shared by the stores that connect to an external server, such as etcd or Redis. */
 export interface ServerStoreOptions extends StoreOptions {

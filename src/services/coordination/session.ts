@@ -1,19 +1,19 @@
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { isInstance, sharedSymbol } from '../../base/core/copies.js';
-import { ClosedError, isQuorateError } from '../../base/core/errors.js';
-import { asInterruption } from '../../base/core/interruption.js';
-import { checkNumber, checkOptions } from '../../base/core/options.js';
-import { reasonOf } from '../../base/core/reason.js';
-import type { Report, ReportOptions } from '../../base/core/report.js';
-import { backOffMs, onDeadline, waitAtMost, holdProcessUntil, withTimeout } from '../../base/waiting/index.js';
-import { outsideTrace } from '../../io/requests/traced.js';
-import { markAsMaintenance } from '../../io/client/engine-calls.js';
-import { throttleReports } from '../../io/client/errors.js';
-import type { Outage } from '../../io/client/outage.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { reportUnlessOutage } from './background.js';
-import type { EngineSession } from './engine.js';
-import { SessionLostError } from './errors.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
+import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
+import { asInterruption } from '../../base/core/interruption.ts';
+import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import type { Report, ReportOptions } from '../../base/core/report.ts';
+import { backOffMs, onDeadline, waitAtMost, holdProcessUntil, withTimeout } from '../../base/waiting/index.ts';
+import { outsideTrace } from '../../io/requests/traced.ts';
+import { markAsMaintenance } from '../../io/client/engine-calls.ts';
+import { throttleReports } from '../../io/client/errors.ts';
+import type { Outage } from '../../io/client/outage.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { reportUnlessOutage } from './background.ts';
+import type { EngineSession } from './engine.ts';
+import { SessionLostError } from './errors.ts';
 
 /**
  * Options of `openSession`. `onError` or `log` receives repeated renewal failures and the loss of the session. If

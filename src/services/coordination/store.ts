@@ -1,8 +1,8 @@
-import type { Clock } from '../../base/core/clock.js';
-import type { ReportOptions } from '../../base/core/report.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import type { Entry } from './entry.js';
-import type { Session, SessionOptions } from './session.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { ReportOptions } from '../../base/core/report.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { Entry } from './entry.ts';
+import type { Session, SessionOptions } from './session.ts';
 
 /** The guarantees and features of an engine. */
 export interface StoreCapabilities {

@@ -1,9 +1,9 @@
 /** Timeout, retry and backoff helpers for calls on a store. */
-import { isTemporary } from '../../base/core/error-meaning.js';
-import { isQuorateError, TimeoutError } from '../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { afterUserCode } from '../../base/core/outcome.js';
-import { type LogOptions, type Report } from '../../base/core/report.js';
+import { isTemporary } from '../../base/core/error-meaning.ts';
+import { isQuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { afterUserCode } from '../../base/core/outcome.ts';
+import { type LogOptions, type Report } from '../../base/core/report.ts';
 import {
   backOffMs,
   checkSignal,
@@ -12,11 +12,11 @@ import {
   retryTemporary,
   withTimeout,
   type RetryOptions,
-} from '../../base/waiting/index.js';
-import { throttleReports } from '../../io/client/errors.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { routeSignalOf, randomOf } from './background.js';
-import type { CoordinationStore } from './store.js';
+} from '../../base/waiting/index.ts';
+import { throttleReports } from '../../io/client/errors.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { routeSignalOf, randomOf } from './background.ts';
+import type { CoordinationStore } from './store.ts';
 
 /** Options of calls that wait for other processes, such as `lock`. */
 export interface LockOptions extends CallOptions {

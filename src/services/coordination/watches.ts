@@ -1,12 +1,12 @@
 /** Implements `store.watch` on top of what an engine offers: a change history, pushed changes, or polling. */
-import type { Clock } from '../../base/core/clock.js';
-import { sharedWeakSet } from '../../base/core/copies.js';
-import type { Report } from '../../base/core/report.js';
-import { WakeablePause } from '../../base/waiting/index.js';
-import type { StoreEngine } from './engine.js';
-import { OwnWrites } from './own-writes.js';
-import type { CoordinationStore, Listing, WatchEvent } from './store.js';
-import { backOffAfter, retryWatch } from './waits.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { sharedWeakSet } from '../../base/core/copies.ts';
+import type { Report } from '../../base/core/report.ts';
+import { WakeablePause } from '../../base/waiting/index.ts';
+import type { StoreEngine } from './engine.ts';
+import { OwnWrites } from './own-writes.ts';
+import type { CoordinationStore, Listing, WatchEvent } from './store.ts';
+import { backOffAfter, retryWatch } from './waits.ts';
 
 /** A single change, as an engine reports it. */
 export type StoreChange = Exclude<WatchEvent, { readonly type: 'resync' }>;

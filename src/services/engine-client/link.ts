@@ -2,12 +2,12 @@
  * The client layer that jobs and streams share. A `Link` wraps a storage engine with retries and timeouts, and closes
  * the workers and consumers that use it.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
-import { ClosedError, isQuorateError } from '../../base/core/errors.js';
-import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { isTemporary, meaningOf } from '../../base/core/error-meaning.ts';
+import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
+import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.ts';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import {
   resolveOnError,
   reporter,
@@ -15,8 +15,8 @@ import {
   type Report,
   type ReportOptions,
   type WarnOnce,
-} from '../../base/core/report.js';
-import { checkClock, systemRandomId, systemRandom } from '../../base/core/system.js';
+} from '../../base/core/report.ts';
+import { checkClock, systemRandomId, systemRandom } from '../../base/core/system.ts';
 import {
   checkSignal,
   exponentialMs,
@@ -24,11 +24,11 @@ import {
   waitAtMost,
   withAnySignal,
   withTimeout,
-} from '../../base/waiting/index.js';
-import { closeAfterDrain, CLOSE_MS } from '../../base/waiting/work.js';
-import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.js';
-import { UnconfirmedError, throttleReports } from '../../io/client/errors.js';
-import { outageOf, type Outage } from '../../io/client/outage.js';
+} from '../../base/waiting/index.ts';
+import { closeAfterDrain, CLOSE_MS } from '../../base/waiting/work.ts';
+import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.ts';
+import { UnconfirmedError, throttleReports } from '../../io/client/errors.ts';
+import { outageOf, type Outage } from '../../io/client/outage.ts';
 
 /** The part of an engine that a {@link Link} uses. `caps.wakes` is true if the engine sends change notifications. */
 interface LinkedEngine {

@@ -1,5 +1,5 @@
-import { pickClusterCalls, type ClusterCalls } from '../../replication/state/cluster/calls.js';
-import type { Replica } from '../../replication/state/replica.js';
+import { pickClusterCalls, type ClusterCalls } from '../../replication/state/cluster/calls.ts';
+import type { Replica } from '../../replication/state/replica.ts';
 
 type OperatorView = ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
 

@@ -1,20 +1,20 @@
-import type { Clock } from '../../base/core/clock.js';
-import { ClosedError } from '../../base/core/errors.js';
-import { checkNumber, pickOptions } from '../../base/core/options.js';
-import { waitAtMost, withTimeout } from '../../base/waiting/index.js';
-import { checkServerOptions } from '../../io/client/settings.js';
-import type { EngineTlsOptions } from '../../io/client/tls.js';
-import { checkUrl } from '../../io/client/url.js';
-import type { Connections } from '../../io/sql/table-access.js';
-import { Database } from '../../io/sql/database.js';
-import { poolListeners } from '../../io/sql/listen.js';
-import { connectOnce, registerPool, type Connect } from '../../io/sql/pools.js';
-import { loadPostgres, PostgresClient } from '../../io/sql/postgres-client.js';
-import { readPostgresUrl } from '../../io/sql/postgres-url.js';
-import { drainStatements } from '../../io/sql/pool-share.js';
-import { SharedListener } from '../../io/sql/shared-listen.js';
-import { warnOfSecurity } from '../../io/sql/url-security.js';
-import type { LinkOptions } from './link.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { ClosedError } from '../../base/core/errors.ts';
+import { checkNumber, pickOptions } from '../../base/core/options.ts';
+import { waitAtMost, withTimeout } from '../../base/waiting/index.ts';
+import { checkServerOptions } from '../../io/client/settings.ts';
+import type { EngineTlsOptions } from '../../io/client/tls.ts';
+import { checkUrl } from '../../io/client/url.ts';
+import type { Connections } from '../../io/sql/table-access.ts';
+import { Database } from '../../io/sql/database.ts';
+import { poolListeners } from '../../io/sql/listen.ts';
+import { connectOnce, registerPool, type Connect } from '../../io/sql/pools.ts';
+import { loadPostgres, PostgresClient } from '../../io/sql/postgres-client.ts';
+import { readPostgresUrl } from '../../io/sql/postgres-url.ts';
+import { drainStatements } from '../../io/sql/pool-share.ts';
+import { SharedListener } from '../../io/sql/shared-listen.ts';
+import { warnOfSecurity } from '../../io/sql/url-security.ts';
+import type { LinkOptions } from './link.ts';
 
 /** How long `close` waits for aborted statements to stop on the server. */
 const CLOSE_MS = 1000;

@@ -1,4 +1,4 @@
-import { OverloadedError } from '../../base/core/errors.js';
+import { OverloadedError } from '../../base/core/errors.ts';
 
 const MAX_ITEMS = 100_000;
 

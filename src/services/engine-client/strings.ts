@@ -1,8 +1,8 @@
-import { isWellFormed } from '../../base/codec/utf8.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { encodeJson, type JsonTarget } from '../../base/core/json-loss.js';
-import { byteLength } from '../../base/core/utf8.js';
-import { toJsonText } from '../../traffic/rpc/json.js';
+import { isWellFormed } from '../../base/codec/utf8.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { encodeJson, type JsonTarget } from '../../base/core/json-loss.ts';
+import { byteLength } from '../../base/core/utf8.ts';
+import { toJsonText } from '../../traffic/rpc/json.ts';
 
 /** The longest id or key that every engine can store. */
 const MAX_NAME_BYTES = 255;

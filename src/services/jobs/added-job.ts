@@ -1,6 +1,6 @@
-import type { AddResults } from './delivery.js';
-import type { JobDraft } from './draft.js';
-import type { NewJob } from './engine.js';
+import type { AddResults } from './delivery.ts';
+import type { JobDraft } from './draft.ts';
+import type { NewJob } from './engine.ts';
 
 /** The result of `add` for one job. */
 export interface AddedJob {

@@ -1,11 +1,11 @@
-import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.js';
-import { TimeoutError } from '../../base/core/errors.js';
-import { Batch, checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
-import { SendBuffer } from '../engine-client/send-buffer.js';
-import { deliver, fail, keysOf, type AddResults, type AddRequest } from './delivery.js';
-import type { NewJob } from './engine.js';
-import type { JobsLink } from './link.js';
-import { maxBatchOf, weightOf } from './values.js';
+import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.ts';
+import { TimeoutError } from '../../base/core/errors.ts';
+import { Batch, checkSignal, deferred, waitAtMost } from '../../base/waiting/index.ts';
+import { SendBuffer } from '../engine-client/send-buffer.ts';
+import { deliver, fail, keysOf, type AddResults, type AddRequest } from './delivery.ts';
+import type { NewJob } from './engine.ts';
+import type { JobsLink } from './link.ts';
+import { maxBatchOf, weightOf } from './values.ts';
 
 const MAX_BUFFERED_MIB = 128;
 

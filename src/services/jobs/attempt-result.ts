@@ -1,8 +1,8 @@
-import type { LogOptions } from '../../base/core/report.js';
-import { CANCELLED_OUTCOME, MAX_TEXT_BYTES } from './engine.js';
-import type { NextState } from './run.js';
-import { encode } from '../engine-client/strings.js';
-import { serializeFailure } from './values.js';
+import type { LogOptions } from '../../base/core/report.ts';
+import { CANCELLED_OUTCOME, MAX_TEXT_BYTES } from './engine.ts';
+import type { NextState } from './run.ts';
+import { encode } from '../engine-client/strings.ts';
+import { serializeFailure } from './values.ts';
 
 /** The result of an attempt. The error is wrapped because a handler may throw `undefined`. */
 export interface AttemptResult {

@@ -1,8 +1,8 @@
 /** Applies a change to any number of jobs, in batches that an engine accepts. */
-import { checkList } from '../../base/core/options.js';
-import { asOneCall } from '../../base/core/outcome.js';
-import { checkLabel } from '../engine-client/strings.js';
-import { MAX_BATCH } from './engine.js';
+import { checkList } from '../../base/core/options.ts';
+import { asOneCall } from '../../base/core/outcome.ts';
+import { checkLabel } from '../engine-client/strings.ts';
+import { MAX_BATCH } from './engine.ts';
 
 /** Validates and deduplicates ids, and splits them into batches of at most `MAX_BATCH`. */
 export function batchesOf(value: string | Iterable<string>): string[][] {

@@ -2,15 +2,15 @@
  * Implements `Queue.clear`. Workers prefetch jobs: they claim a few before they can start them. Engines list a
  * prefetched job as running, but `clear` must treat it as waiting.
  */
-import { asOneCall } from '../../base/core/outcome.js';
-import { sleep } from '../../base/waiting/index.js';
-import { batchesOf, countChanged } from './batches.js';
-import type { JobState, StoredJob } from './engine.js';
-import { RETURN_TIMEOUT_MS, type JobsLink } from './link.js';
-import { allIds, mapById } from './listing.js';
-import { MAX_PREFETCH_MS } from './prefetch.js';
-import { removeJobs } from './removal.js';
-import { outcomeOf } from './values.js';
+import { asOneCall } from '../../base/core/outcome.ts';
+import { sleep } from '../../base/waiting/index.ts';
+import { batchesOf, countChanged } from './batches.ts';
+import type { JobState, StoredJob } from './engine.ts';
+import { RETURN_TIMEOUT_MS, type JobsLink } from './link.ts';
+import { allIds, mapById } from './listing.ts';
+import { MAX_PREFETCH_MS } from './prefetch.ts';
+import { removeJobs } from './removal.ts';
+import { outcomeOf } from './values.ts';
 
 interface Target {
   readonly link: JobsLink;

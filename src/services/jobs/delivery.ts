@@ -1,10 +1,10 @@
 /** Sends batched `add` requests to the job engine, and hands each caller its own result or error. */
-import { withUnknownOutcome } from '../../base/core/outcome.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import type { Deferred } from '../../base/waiting/index.js';
-import { shareRequest } from '../engine-client/send-buffer.js';
-import type { NewJob, UpsertedJob } from './engine.js';
-import type { JobsLink } from './link.js';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { Deferred } from '../../base/waiting/index.ts';
+import { shareRequest } from '../engine-client/send-buffer.ts';
+import type { NewJob, UpsertedJob } from './engine.ts';
+import type { JobsLink } from './link.ts';
 
 /**
  * The engine's result for each job: whether it was new. With the deduplication option `ifWaiting`, the result is

@@ -1,17 +1,17 @@
 /** Turns an input and its options into a validated job that is ready to be added (a draft). */
-import type { Clock } from '../../base/core/clock.js';
-import { isInstance, sharedSymbol } from '../../base/core/copies.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { checkList, checkNumber } from '../../base/core/options.js';
-import { warn } from '../../base/core/report.js';
-import type { StandardSchema } from '../../base/core/standard-schema.js';
-import { LIKELY_TIMESTAMP_MS } from '../../base/waiting/retry-decision.js';
-import { weightOfJob } from './adder.js';
-import { MAX_BATCH, MAX_TEXT_BYTES, type NewJob } from './engine.js';
-import type { JobsLink } from './link.js';
-import { MAX_MS, type QueueRules } from './rules.js';
-import { checkLabel, encode } from '../engine-client/strings.js';
-import { parseInput, type Meta } from './values.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { checkList, checkNumber } from '../../base/core/options.ts';
+import { warn } from '../../base/core/report.ts';
+import type { StandardSchema } from '../../base/core/standard-schema.ts';
+import { LIKELY_TIMESTAMP_MS } from '../../base/waiting/retry-decision.ts';
+import { weightOfJob } from './adder.ts';
+import { MAX_BATCH, MAX_TEXT_BYTES, type NewJob } from './engine.ts';
+import type { JobsLink } from './link.ts';
+import { MAX_MS, type QueueRules } from './rules.ts';
+import { checkLabel, encode } from '../engine-client/strings.ts';
+import { parseInput, type Meta } from './values.ts';
 
 /**
  * Options of a job.

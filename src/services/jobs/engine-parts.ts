@@ -1,7 +1,7 @@
 /** Types and helpers shared by the built-in engines. */
-import type { CallOptions } from '../../io/requests/call-options.js';
-import type { DriverQuery } from '../../io/sql/query.js';
-import type { CancelMode, JobEngine, JobPage, Settlement, StoredJob, UpsertedJob } from './engine.js';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { DriverQuery } from '../../io/sql/query.ts';
+import type { CancelMode, JobEngine, JobPage, Settlement, StoredJob, UpsertedJob } from './engine.ts';
 
 type Methods = Required<Omit<InternalEngine, 'name' | 'caps'>>;
 

@@ -2,11 +2,11 @@
  * The interface that a storage backend implements for job queues. Workers lease jobs with a claim, and then send
  * settlements, which renew the lease or report the result.
  */
-import type { Cancel } from '../../base/core/clock.js';
-import { QuorateError } from '../../base/core/errors.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import type { DriverQuery } from '../../io/sql/query.js';
-import type { JobCapabilities } from './capabilities.js';
+import type { Cancel } from '../../base/core/clock.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { DriverQuery } from '../../io/sql/query.ts';
+import type { JobCapabilities } from './capabilities.ts';
 
 /**
  * The state of a job. `waiting` includes jobs that are delayed, behind an earlier job of their key, or waiting for a

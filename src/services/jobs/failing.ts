@@ -1,7 +1,7 @@
 /** Decides from the stored jobs whether a queue is failing persistently, or just has a few ordinary retries. */
-import type { StoredJob } from './engine.js';
-import type { QueueHealth } from './health.js';
-import { outcomeOf } from './values.js';
+import type { StoredJob } from './engine.ts';
+import type { QueueHealth } from './health.ts';
+import { outcomeOf } from './values.ts';
 
 /** A job with this many failed attempts is failing, even if other jobs succeed. */
 const MAX_JOB_FAILURES = 10;

@@ -1,4 +1,4 @@
-import { CANCELLED_OUTCOME, MAX_BATCH, type JobEngine } from './engine.js';
+import { CANCELLED_OUTCOME, MAX_BATCH, type JobEngine } from './engine.ts';
 
 /** The maximum number of pages that one `count` call reads. The next call continues from there. */
 const MAX_PAGES = 10;

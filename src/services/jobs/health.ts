@@ -1,11 +1,11 @@
-import { isQuorateError } from '../../base/core/errors.js';
-import { countInBatches } from '../engine-client/operate.js';
-import { MAX_BATCH, type JobCounts, type JobEngine, type NewJob, type StoredJob } from './engine.js';
-import type { InternalEngine } from './engine-parts.js';
-import { countFailures, judgeFailures } from './failing.js';
-import type { JobsLink } from './link.js';
-import type { QueueRules } from './rules.js';
-import { decode, outcomeOf, type JobInfo, type Meta } from './values.js';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { countInBatches } from '../engine-client/operate.ts';
+import { MAX_BATCH, type JobCounts, type JobEngine, type NewJob, type StoredJob } from './engine.ts';
+import type { InternalEngine } from './engine-parts.ts';
+import { countFailures, judgeFailures } from './failing.ts';
+import type { JobsLink } from './link.ts';
+import type { QueueRules } from './rules.ts';
+import { decode, outcomeOf, type JobInfo, type Meta } from './values.ts';
 
 /**
  * Whether a queue is making progress. Times are in milliseconds, by the engine's clock.

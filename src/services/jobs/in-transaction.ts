@@ -1,14 +1,14 @@
 /** The calls of a queue that run in the user's transaction. They are never retried, and never wait for a worker. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFunction } from '../../base/core/options.js';
-import { checkSignal } from '../../base/waiting/index.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import type { DriverQuery } from '../../io/sql/query.js';
-import { outcomeOfResult } from './attempt-result.js';
-import { countChanged } from './batches.js';
-import type { CancelMode } from './engine.js';
-import type { JobsLink } from './link.js';
-import { leaseLost, type Job } from './run.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkFunction } from '../../base/core/options.ts';
+import { checkSignal } from '../../base/waiting/index.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { DriverQuery } from '../../io/sql/query.ts';
+import { outcomeOfResult } from './attempt-result.ts';
+import { countChanged } from './batches.ts';
+import type { CancelMode } from './engine.ts';
+import type { JobsLink } from './link.ts';
+import { leaseLost, type Job } from './run.ts';
 
 /** Options of {@link Queue.cancel} and {@link Queue.remove}. */
 export interface ChangeJobsOptions extends CallOptions {

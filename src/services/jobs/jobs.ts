@@ -1,15 +1,15 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { redirectWarnings } from '../../base/core/report.js';
-import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/standard-schema.js';
-import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
-import { Adder } from './adder.js';
-import type { JobEngine } from './engine.js';
-import { LINK_KEYS } from '../engine-client/link.js';
-import { JobsLink, type JobsOptions } from './link.js';
-import { OptionConflicts } from './option-conflicts.js';
-import { Queue } from './queue.js';
-import { resolveQueueRules, type QueueOptions } from './rules.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { redirectWarnings } from '../../base/core/report.ts';
+import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/standard-schema.ts';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
+import { Adder } from './adder.ts';
+import type { JobEngine } from './engine.ts';
+import { LINK_KEYS } from '../engine-client/link.ts';
+import { JobsLink, type JobsOptions } from './link.ts';
+import { OptionConflicts } from './option-conflicts.ts';
+import { Queue } from './queue.ts';
+import { resolveQueueRules, type QueueOptions } from './rules.ts';
 
 /**
  * A set of job queues that are stored in one engine. `openJobs` from `quorate/jobs/node`, `sqlJobs` from

@@ -2,8 +2,8 @@
  * Lease renewal for a worker. Each attempt at a job is a `JobRun`, which holds a lease on the job until its result is
  * stored or the lease is lost.
  */
-import { reasonOf } from '../../base/core/reason.js';
-import type { Report } from '../../base/core/report.js';
+import { reasonOf } from '../../base/core/reason.ts';
+import type { Report } from '../../base/core/report.ts';
 import {
   Batch,
   Deadlines,
@@ -11,13 +11,13 @@ import {
   sleepInBackground,
   retryForever,
   onLeaseSkip,
-} from '../../base/waiting/index.js';
-import { markAsMaintenance } from '../../io/client/engine-calls.js';
-import type { Claim, Claimed, Exchanged, Settlement } from './engine.js';
-import { ATTEMPT_MS, BACK_OFF } from '../engine-client/link.js';
-import type { JobsLink } from './link.js';
-import { leaseLost, type JobRun } from './run.js';
-import { maxBatchOf } from './values.js';
+} from '../../base/waiting/index.ts';
+import { markAsMaintenance } from '../../io/client/engine-calls.ts';
+import type { Claim, Claimed, Exchanged, Settlement } from './engine.ts';
+import { ATTEMPT_MS, BACK_OFF } from '../engine-client/link.ts';
+import type { JobsLink } from './link.ts';
+import { leaseLost, type JobRun } from './run.ts';
+import { maxBatchOf } from './values.ts';
 
 /** The minimum timeout for a write to the engine, however short the lease. */
 const MIN_ATTEMPT_MS = 1000;

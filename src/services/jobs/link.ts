@@ -1,8 +1,8 @@
-import { waitAtMost } from '../../base/waiting/index.js';
-import { Link as EngineLink, type LinkOptions } from '../engine-client/link.js';
-import type { InternalEngine } from './engine-parts.js';
-import type { PrefetchBuffer } from './prefetch.js';
-import type { JobRun } from './run.js';
+import { waitAtMost } from '../../base/waiting/index.ts';
+import { Link as EngineLink, type LinkOptions } from '../engine-client/link.ts';
+import type { InternalEngine } from './engine-parts.ts';
+import type { PrefetchBuffer } from './prefetch.ts';
+import type { JobRun } from './run.ts';
 
 /** How long a call waits for prefetched jobs to return to their queue. */
 export const RETURN_TIMEOUT_MS = 1000;

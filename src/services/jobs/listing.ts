@@ -1,7 +1,7 @@
 /** Paginates the jobs of a queue by state, optionally filtered by key. */
-import { MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.js';
-import { ifSupported } from './health.js';
-import type { JobsLink } from './link.js';
+import { MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.ts';
+import { ifSupported } from './health.ts';
+import type { JobsLink } from './link.ts';
 
 interface Listing {
   readonly link: JobsLink;

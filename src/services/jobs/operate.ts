@@ -1,18 +1,18 @@
 /** Administrative actions on queues and jobs, shared by the CLI and the inspection page. */
-import type { Clock } from '../../base/core/clock.js';
-import { QuorateError } from '../../base/core/errors.js';
-import { asOneCall } from '../../base/core/outcome.js';
-import { withTimeout } from '../../base/waiting/index.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { unknownNameError } from '../engine-client/operate.js';
-import { batchesOf } from './batches.js';
-import { CANCELLED_OUTCOME, MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.js';
-import type { InternalEngine } from './engine-parts.js';
-import { ifSupported, type WaitReason } from './health.js';
-import type { Jobs } from './jobs.js';
-import type { Queue } from './queue.js';
-import type { ScheduleInfo } from './schedules/record.js';
-import { infoOf, outcomeOf, type JobInfo } from './values.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import { asOneCall } from '../../base/core/outcome.ts';
+import { withTimeout } from '../../base/waiting/index.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { unknownNameError } from '../engine-client/operate.ts';
+import { batchesOf } from './batches.ts';
+import { CANCELLED_OUTCOME, MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.ts';
+import type { InternalEngine } from './engine-parts.ts';
+import { ifSupported, type WaitReason } from './health.ts';
+import type { Jobs } from './jobs.ts';
+import type { Queue } from './queue.ts';
+import type { ScheduleInfo } from './schedules/record.ts';
+import { infoOf, outcomeOf, type JobInfo } from './values.ts';
 
 /** The states, in the order in which operators see them. */
 export const LISTED_STATES: readonly JobState[] = ['dead', 'running', 'waiting', 'done'];

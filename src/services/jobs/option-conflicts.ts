@@ -1,5 +1,5 @@
-import { warn, type LogOptions } from '../../base/core/report.js';
-import type { QueueOptions, QueueRules } from './rules.js';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import type { QueueOptions, QueueRules } from './rules.ts';
 
 /** The options of a queue that only its workers apply. */
 const WORKER_OPTIONS = [

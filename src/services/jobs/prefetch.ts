@@ -2,11 +2,11 @@
  * Prefetching lets a worker claim more jobs than it has slots, so that a freed slot is refilled without a round trip.
  * Each claimed job is a `JobRun`: one attempt at that job.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { checkNumber } from '../../base/core/options.js';
-import { soon } from '../../base/waiting/index.js';
-import type { Claimed, JobLimits } from './engine.js';
-import type { JobRun } from './run.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { checkNumber } from '../../base/core/options.ts';
+import { soon } from '../../base/waiting/index.ts';
+import type { Claimed, JobLimits } from './engine.ts';
+import type { JobRun } from './run.ts';
 
 /**
  * How long a prefetched job may wait for a slot before it returns to the queue. Meanwhile no other worker can take the

@@ -1,9 +1,9 @@
 /** Diagnoses stalled queues, and describes each problem with its remedy. */
-import { countInBatches } from '../engine-client/operate.js';
-import type { JobCounts, JobEngine } from './engine.js';
-import { readQueueHealth, ifSupported, type QueueHealth } from './health.js';
-import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.js';
-import { readPage } from './schedules/stored.js';
+import { countInBatches } from '../engine-client/operate.ts';
+import type { JobCounts, JobEngine } from './engine.ts';
+import { readQueueHealth, ifSupported, type QueueHealth } from './health.ts';
+import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.ts';
+import { readPage } from './schedules/stored.ts';
 
 /** How long due jobs may wait without a worker before this is reported. */
 const MAX_UNATTENDED_MS = 30_000;

@@ -1,16 +1,16 @@
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { warn } from '../../base/core/report.js';
-import { checkHandler } from '../../base/core/callback-results.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
-import { checkSignal } from '../../base/waiting/index.js';
-import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
-import type { DriverQuery } from '../../io/sql/query.js';
-import { toAddedJob, type AddedJob } from './added-job.js';
-import type { Adder } from './adder.js';
-import { batchesOf, countChanged } from './batches.js';
-import { clearJobs } from './clear.js';
-import type { AddResults } from './delivery.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { warn } from '../../base/core/report.ts';
+import { checkHandler } from '../../base/core/callback-results.ts';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
+import { checkSignal } from '../../base/waiting/index.ts';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
+import type { DriverQuery } from '../../io/sql/query.ts';
+import { toAddedJob, type AddedJob } from './added-job.ts';
+import type { Adder } from './adder.ts';
+import { batchesOf, countChanged } from './batches.ts';
+import { clearJobs } from './clear.ts';
+import type { AddResults } from './delivery.ts';
 import {
   checkAll,
   createDraft,
@@ -19,32 +19,32 @@ import {
   type JobDraft,
   type JobOptions,
   type WithIsoTime,
-} from './draft.js';
-import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
-import { asDebounce, readQueueHealth, readWaitReasons, type QueueHealth, type WaitReason } from './health.js';
+} from './draft.ts';
+import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.ts';
+import { asDebounce, readQueueHealth, readWaitReasons, type QueueHealth, type WaitReason } from './health.ts';
 import {
   cancelInTransaction,
   checkQuery,
   completeInTransaction,
   type ChangeJobsOptions,
   type CompleteJobOptions,
-} from './in-transaction.js';
-import type { JobsLink } from './link.js';
-import { readPage, readKeyPage } from './listing.js';
-import { OptionConflicts } from './option-conflicts.js';
-import { removeJobs, retryJobs } from './removal.js';
-import { getResultPoller } from './results.js';
-import { checkDuration, type QueueRules } from './rules.js';
-import type { Job, WorkerJob } from './run.js';
-import type { ScheduleDefinition } from './schedules/definition.js';
-import { QueueSchedules, type RunningSchedule } from './schedules/in-queue.js';
-import type { ScheduleInfo } from './schedules/record.js';
-import { freeIds } from './sweeper.js';
-import { traceAdd } from './traced.js';
-import { checkLabel } from '../engine-client/strings.js';
-import { infoOf, type JobInfo } from './values.js';
-import { Worker } from './worker.js';
-import type { WorkerOptions } from './worker-options.js';
+} from './in-transaction.ts';
+import type { JobsLink } from './link.ts';
+import { readPage, readKeyPage } from './listing.ts';
+import { OptionConflicts } from './option-conflicts.ts';
+import { removeJobs, retryJobs } from './removal.ts';
+import { getResultPoller } from './results.ts';
+import { checkDuration, type QueueRules } from './rules.ts';
+import type { Job, WorkerJob } from './run.ts';
+import type { ScheduleDefinition } from './schedules/definition.ts';
+import { QueueSchedules, type RunningSchedule } from './schedules/in-queue.ts';
+import type { ScheduleInfo } from './schedules/record.ts';
+import { freeIds } from './sweeper.ts';
+import { traceAdd } from './traced.ts';
+import { checkLabel } from '../engine-client/strings.ts';
+import { infoOf, type JobInfo } from './values.ts';
+import { Worker } from './worker.ts';
+import type { WorkerOptions } from './worker-options.ts';
 
 /** Options for storing jobs, in `add` and `addMany`. */
 export interface SendOptions extends CallOptions {

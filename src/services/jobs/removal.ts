@@ -2,15 +2,15 @@
  * Implements `Queue.remove` and `Queue.retry`. An engine may only flag a running job as cancelled, and answer `marked`,
  * so both calls may have to wait for the job's handler to stop.
  */
-import { isQuorateError } from '../../base/core/errors.js';
-import { afterEffects } from '../../base/core/outcome.js';
-import { warn } from '../../base/core/report.js';
-import { createAsyncStorage } from '../../base/core/system.js';
-import { GRACE_MS } from '../../base/waiting/runner.js';
-import type { StoredJob } from './engine.js';
-import { ifSupported } from './health.js';
-import type { JobsLink } from './link.js';
-import { getResultPoller } from './results.js';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { afterEffects } from '../../base/core/outcome.ts';
+import { warn } from '../../base/core/report.ts';
+import { createAsyncStorage } from '../../base/core/system.ts';
+import { GRACE_MS } from '../../base/waiting/runner.ts';
+import type { StoredJob } from './engine.ts';
+import { ifSupported } from './health.ts';
+import type { JobsLink } from './link.ts';
+import { getResultPoller } from './results.ts';
 
 /** How long `remove` or `retry` waits for a handler to stop: as long as the default lease. */
 const STOP_TIMEOUT_MS = 15_000;

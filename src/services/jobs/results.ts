@@ -1,6 +1,6 @@
 /** Implements `Queue.result`: polls the engine until the awaited jobs have finished. */
-import { isTemporary } from '../../base/core/error-meaning.js';
-import { OverloadedError, QuorateError } from '../../base/core/errors.js';
+import { isTemporary } from '../../base/core/error-meaning.ts';
+import { OverloadedError, QuorateError } from '../../base/core/errors.ts';
 import {
   backOffMs,
   deferred,
@@ -11,12 +11,12 @@ import {
   onAbort,
   sleepInBackground,
   type Deferred,
-} from '../../base/waiting/index.js';
-import { outsideTrace } from '../../io/requests/traced.js';
-import { MAX_BATCH, type JobState, type StoredJob } from './engine.js';
-import { BACK_OFF } from '../engine-client/link.js';
-import type { JobsLink } from './link.js';
-import { decode, failedError, type Outcome } from './values.js';
+} from '../../base/waiting/index.ts';
+import { outsideTrace } from '../../io/requests/traced.ts';
+import { MAX_BATCH, type JobState, type StoredJob } from './engine.ts';
+import { BACK_OFF } from '../engine-client/link.ts';
+import type { JobsLink } from './link.ts';
+import { decode, failedError, type Outcome } from './values.ts';
 
 const MAX_WAITERS = 10_000;
 

@@ -1,8 +1,8 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkSchema, type StandardSchema } from '../../base/core/standard-schema.js';
-import { checkMaxStuck } from '../../base/waiting/runner.js';
-import type { JobLimits, JobRate } from './engine.js';
-import { checkName } from '../engine-client/strings.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkSchema, type StandardSchema } from '../../base/core/standard-schema.ts';
+import { checkMaxStuck } from '../../base/waiting/runner.ts';
+import type { JobLimits, JobRate } from './engine.ts';
+import { checkName } from '../engine-client/strings.ts';
 
 /** How long finished jobs are kept. A kept job can be read, and its id cannot be added again. */
 export interface Retention {

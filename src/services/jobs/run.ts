@@ -1,11 +1,11 @@
-import { QuorateError } from '../../base/core/errors.js';
-import { writeObserved } from '../../base/waiting/index.js';
-import { Attempt } from '../../base/waiting/runner.js';
-import { MAX_TEXT_BYTES, type CancelMode, type ChildOutcome, type Settlement, type StoredJob } from './engine.js';
-import type { HeldJob } from './engine-parts.js';
-import type { JobsLink } from './link.js';
-import { encode } from '../engine-client/strings.js';
-import { decode, failedError, weightOf, type Meta, type Outcome } from './values.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { writeObserved } from '../../base/waiting/index.ts';
+import { Attempt } from '../../base/waiting/runner.ts';
+import { MAX_TEXT_BYTES, type CancelMode, type ChildOutcome, type Settlement, type StoredJob } from './engine.ts';
+import type { HeldJob } from './engine-parts.ts';
+import type { JobsLink } from './link.ts';
+import { encode } from '../engine-client/strings.ts';
+import { decode, failedError, weightOf, type Meta, type Outcome } from './values.ts';
 
 /** A {@link Job} as a worker passes it to its handler. */
 export interface WorkerJob<Input = unknown> extends Job<Input> {

@@ -1,11 +1,11 @@
 /** Deletes finished jobs that exceed a queue's retention limits (its `keep` option). */
-import { QuorateError } from '../../base/core/errors.js';
-import { warn, type Report, type ReportOptions } from '../../base/core/report.js';
-import { sleepInBackground, WakeablePause } from '../../base/waiting/index.js';
-import type { DriverQuery } from '../../io/sql/query.js';
-import { MAX_BATCH } from './engine.js';
-import type { JobsLink } from './link.js';
-import { MAX_COUNT, MAX_MS, type QueueRules, type Retention } from './rules.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { warn, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { sleepInBackground, WakeablePause } from '../../base/waiting/index.ts';
+import type { DriverQuery } from '../../io/sql/query.ts';
+import { MAX_BATCH } from './engine.ts';
+import type { JobsLink } from './link.ts';
+import { MAX_COUNT, MAX_MS, type QueueRules, type Retention } from './rules.ts';
 
 /** The sweep interval while jobs are finishing. */
 const BUSY_INTERVAL_MS = 1000;

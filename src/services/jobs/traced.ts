@@ -1,7 +1,7 @@
-import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
-import type { NewJob } from './engine.js';
-import type { JobRun } from './run.js';
-import { decode, type Meta } from './values.js';
+import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.ts';
+import type { NewJob } from './engine.ts';
+import type { JobRun } from './run.ts';
+import { decode, type Meta } from './values.ts';
 
 /**
  * The event of the tracing channel `quorate:job-add`. It covers jobs that are added in one step, and ends when they are

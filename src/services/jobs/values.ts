@@ -1,9 +1,9 @@
 /** Encodes and decodes the JSON strings that an engine stores with a job: its input, metadata and outcome. */
-import { QuorateError } from '../../base/core/errors.js';
-import { isError, reasonWithCauses } from '../../base/core/reason.js';
-import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
-import { byteLength } from '../../base/core/utf8.js';
-import { MAX_BATCH, MAX_CALL_BYTES, type JobState, type StoredJob } from './engine.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { isError, reasonWithCauses } from '../../base/core/reason.ts';
+import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.ts';
+import { byteLength } from '../../base/core/utf8.ts';
+import { MAX_BATCH, MAX_CALL_BYTES, type JobState, type StoredJob } from './engine.ts';
 
 /** Why an attempt failed. */
 export interface JobError {

@@ -1,6 +1,6 @@
 /** The options of a worker, and what it reports. */
-import type { HistogramStatus } from '../../base/core/histogram.js';
-import type { LogOptions } from '../../base/core/report.js';
+import type { HistogramStatus } from '../../base/core/histogram.ts';
+import type { LogOptions } from '../../base/core/report.ts';
 
 /** The job that a failure belongs to. */
 export interface FailedJob {

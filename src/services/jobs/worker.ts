@@ -1,7 +1,7 @@
-import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { Histogram } from '../../base/core/histogram.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reporter, createWarnOnce, type Report, type ReportOptions } from '../../base/core/report.js';
+import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { Histogram } from '../../base/core/histogram.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { reporter, createWarnOnce, type Report, type ReportOptions } from '../../base/core/report.ts';
 import {
   expectWork,
   holdProcess,
@@ -11,23 +11,23 @@ import {
   WakeablePause,
   observeLease,
   observeRetry,
-} from '../../base/waiting/index.js';
-import { drain, Runner } from '../../base/waiting/runner.js';
-import { decideRetry } from '../../base/waiting/retry-decision.js';
-import { addWork } from '../../base/waiting/work.js';
-import { outsideTrace } from '../../io/requests/traced.js';
-import { MAX_BATCH, type Claim, type Claimed, type JobLimits } from './engine.js';
-import { Leases } from './leases.js';
-import { BACK_OFF } from '../engine-client/link.js';
-import type { JobsLink } from './link.js';
-import { PrefetchBuffer, effectivePrefetch } from './prefetch.js';
-import { runInJobContext } from './removal.js';
-import type { QueueRules } from './rules.js';
-import { leaseLost, JobRun, type NextState, type Job } from './run.js';
-import { ScheduleDispatcher } from './schedules/dispatcher.js';
-import { Sweeper } from './sweeper.js';
-import { traceAttempt } from './traced.js';
-import { decode, serializeFailure, outcomeOf, parseInput } from './values.js';
+} from '../../base/waiting/index.ts';
+import { drain, Runner } from '../../base/waiting/runner.ts';
+import { decideRetry } from '../../base/waiting/retry-decision.ts';
+import { addWork } from '../../base/waiting/work.ts';
+import { outsideTrace } from '../../io/requests/traced.ts';
+import { MAX_BATCH, type Claim, type Claimed, type JobLimits } from './engine.ts';
+import { Leases } from './leases.ts';
+import { BACK_OFF } from '../engine-client/link.ts';
+import type { JobsLink } from './link.ts';
+import { PrefetchBuffer, effectivePrefetch } from './prefetch.ts';
+import { runInJobContext } from './removal.ts';
+import type { QueueRules } from './rules.ts';
+import { leaseLost, JobRun, type NextState, type Job } from './run.ts';
+import { ScheduleDispatcher } from './schedules/dispatcher.ts';
+import { Sweeper } from './sweeper.ts';
+import { traceAttempt } from './traced.ts';
+import { decode, serializeFailure, outcomeOf, parseInput } from './values.ts';
 import {
   CANCELLED,
   CANCELLED_UNSTARTED,
@@ -35,8 +35,8 @@ import {
   RETURNED,
   successResult,
   type AttemptResult,
-} from './attempt-result.js';
-import type { FailedJob, WorkerDurations, WorkerOptions, WorkerStatus } from './worker-options.js';
+} from './attempt-result.ts';
+import type { FailedJob, WorkerDurations, WorkerOptions, WorkerStatus } from './worker-options.ts';
 
 const BUCKET_BOUNDS_SECONDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3600];
 

@@ -1,8 +1,8 @@
 /** Acquires, renews and releases a Kubernetes Lease object by compare-and-swap. */
-import { QuorateError } from '../../base/core/errors.js';
-import { systemRandomId } from '../../base/core/system.js';
-import { heldSpec, isSameSecond, releasedSpec, type Lease } from './lease.js';
-import type { RemoteLease } from './remote-lease.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { systemRandomId } from '../../base/core/system.ts';
+import { heldSpec, isSameSecond, releasedSpec, type Lease } from './lease.ts';
+import type { RemoteLease } from './remote-lease.ts';
 
 /** A write that has acquired a Lease. */
 export interface Acquisition {

@@ -1,13 +1,13 @@
-import { isTemporary } from '../../base/core/error-meaning.js';
-import type { Report } from '../../base/core/report.js';
-import { recordLastError, WakeablePause, holdProcessUntil } from '../../base/waiting/index.js';
-import { throttleReports } from '../../io/client/errors.js';
-import { LocalLockQueue } from '../coordination/recipes/local-queue.js';
-import { withLockOptions, type LockOptions } from '../coordination/waits.js';
-import { LeaseClaim } from './claim.js';
-import { releaseClaim, LeaseGrant } from './grant.js';
-import { pollMs } from './options.js';
-import type { RemoteLease } from './remote-lease.js';
+import { isTemporary } from '../../base/core/error-meaning.ts';
+import type { Report } from '../../base/core/report.ts';
+import { recordLastError, WakeablePause, holdProcessUntil } from '../../base/waiting/index.ts';
+import { throttleReports } from '../../io/client/errors.ts';
+import { LocalLockQueue } from '../coordination/recipes/local-queue.ts';
+import { withLockOptions, type LockOptions } from '../coordination/waits.ts';
+import { LeaseClaim } from './claim.ts';
+import { releaseClaim, LeaseGrant } from './grant.ts';
+import { pollMs } from './options.ts';
+import type { RemoteLease } from './remote-lease.ts';
 
 /**
  * Acquires a Kubernetes Lease on behalf of a `LeaseMutex` or `LeaseElection`. Local calls queue up, and only the first

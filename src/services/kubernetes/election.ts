@@ -1,18 +1,18 @@
-import { ClosedError, QuorateError } from '../../base/core/errors.js';
-import { checkFunction } from '../../base/core/options.js';
-import type { Report } from '../../base/core/report.js';
-import { after, deferred, sleep, holdProcessUntil, withAnySignal, withTimeout } from '../../base/waiting/index.js';
-import { throttleReports } from '../../io/client/errors.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
-import type { Grant } from '../coordination/recipes/grant.js';
-import { TermLoop } from '../coordination/recipes/term-loop.js';
-import { signalOf, type LockOptions } from '../coordination/waits.js';
-import { Contender } from './contender.js';
-import type { LeaseGrant } from './grant.js';
-import type { LeaseHolder } from './lease.js';
-import { checkLeaseOptions, longestPollMs, pollMs, type LeaseOptions } from './options.js';
-import { RemoteLease } from './remote-lease.js';
+import { ClosedError, QuorateError } from '../../base/core/errors.ts';
+import { checkFunction } from '../../base/core/options.ts';
+import type { Report } from '../../base/core/report.ts';
+import { after, deferred, sleep, holdProcessUntil, withAnySignal, withTimeout } from '../../base/waiting/index.ts';
+import { throttleReports } from '../../io/client/errors.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
+import type { Grant } from '../coordination/recipes/grant.ts';
+import { TermLoop } from '../coordination/recipes/term-loop.ts';
+import { signalOf, type LockOptions } from '../coordination/waits.ts';
+import { Contender } from './contender.ts';
+import type { LeaseGrant } from './grant.ts';
+import type { LeaseHolder } from './lease.ts';
+import { checkLeaseOptions, longestPollMs, pollMs, type LeaseOptions } from './options.ts';
+import { RemoteLease } from './remote-lease.ts';
 
 /**
  * Elects a leader on a Lease object of Kubernetes, by the rules of client-go: programs in Go can be candidates for the

@@ -1,18 +1,18 @@
-import type { Cancel } from '../../base/core/clock.js';
-import { isTemporary } from '../../base/core/error-meaning.js';
-import { ClosedError, isQuorateError } from '../../base/core/errors.js';
-import { asInterruption, asReasonOf } from '../../base/core/interruption.js';
-import { reasonOf } from '../../base/core/reason.js';
-import type { Report } from '../../base/core/report.js';
-import { after, sleepInBackground, holdProcessUntil } from '../../base/waiting/index.js';
-import { throttleReports } from '../../io/client/errors.js';
-import { SessionLostError } from '../coordination/errors.js';
-import type { Fenced } from '../coordination/recipes/fence.js';
-import type { Grant } from '../coordination/recipes/grant.js';
-import type { Acquisition, LeaseClaim } from './claim.js';
-import { tokenOf } from './lease.js';
-import { retryMs } from './options.js';
-import type { RemoteLease } from './remote-lease.js';
+import type { Cancel } from '../../base/core/clock.ts';
+import { isTemporary } from '../../base/core/error-meaning.ts';
+import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
+import { asInterruption, asReasonOf } from '../../base/core/interruption.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import type { Report } from '../../base/core/report.ts';
+import { after, sleepInBackground, holdProcessUntil } from '../../base/waiting/index.ts';
+import { throttleReports } from '../../io/client/errors.ts';
+import { SessionLostError } from '../coordination/errors.ts';
+import type { Fenced } from '../coordination/recipes/fence.ts';
+import type { Grant } from '../coordination/recipes/grant.ts';
+import type { Acquisition, LeaseClaim } from './claim.ts';
+import { tokenOf } from './lease.ts';
+import { retryMs } from './options.ts';
+import type { RemoteLease } from './remote-lease.ts';
 
 /** The inputs of a {@link LeaseGrant}. */
 interface GrantOptions extends Acquisition {

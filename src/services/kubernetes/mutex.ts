@@ -1,12 +1,12 @@
-import { holdProcessUntil } from '../../base/waiting/index.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
-import { runWithGrant, type Grant } from '../coordination/recipes/grant.js';
-import { signalOf, lockAndRun, type LockOptions, type LockRunOptions } from '../coordination/waits.js';
-import { Contender } from './contender.js';
-import type { LeaseHolder } from './lease.js';
-import { checkLeaseOptions, type LeaseOptions } from './options.js';
-import { RemoteLease } from './remote-lease.js';
+import { holdProcessUntil } from '../../base/waiting/index.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
+import { runWithGrant, type Grant } from '../coordination/recipes/grant.ts';
+import { signalOf, lockAndRun, type LockOptions, type LockRunOptions } from '../coordination/waits.ts';
+import { Contender } from './contender.ts';
+import type { LeaseHolder } from './lease.ts';
+import { checkLeaseOptions, type LeaseOptions } from './options.ts';
+import { RemoteLease } from './remote-lease.ts';
 
 /**
  * A lock on a Lease object of Kubernetes, which one call holds at a time. A holder that is paused or cut off loses it:

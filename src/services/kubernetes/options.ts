@@ -1,13 +1,13 @@
-import type { Clock } from '../../base/core/clock.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { retryAfterOf } from '../../base/core/reason.js';
-import { reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
-import { systemRandom } from '../../base/core/system.js';
-import { backOffMs } from '../../base/waiting/index.js';
-import { checkLabel } from '../../traffic/kubernetes/calls.js';
-import { checkClient, type KubernetesClient } from '../../traffic/kubernetes/client.js';
-import { podName } from './node.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { retryAfterOf } from '../../base/core/reason.ts';
+import { reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { systemRandom } from '../../base/core/system.ts';
+import { backOffMs } from '../../base/waiting/index.ts';
+import { checkLabel } from '../../traffic/kubernetes/calls.ts';
+import { checkClient, type KubernetesClient } from '../../traffic/kubernetes/client.ts';
+import { podName } from './node.ts';
 
 /**
  * Options of a {@link LeaseElection} or a {@link LeaseMutex}. The defaults are those of Kubernetes' own controllers.

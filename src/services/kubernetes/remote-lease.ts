@@ -1,9 +1,9 @@
-import { isTemporary } from '../../base/core/error-meaning.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import type { ApiCall } from '../../traffic/kubernetes/calls.js';
-import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
-import { KubernetesError } from '../../traffic/kubernetes/errors.js';
-import { RollbackDetector } from '../coordination/rollback-detector.js';
+import { isTemporary } from '../../base/core/error-meaning.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { ApiCall } from '../../traffic/kubernetes/calls.ts';
+import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
+import { KubernetesError } from '../../traffic/kubernetes/errors.ts';
+import { RollbackDetector } from '../coordination/rollback-detector.ts';
 import {
   checkStored,
   holderOf,
@@ -12,8 +12,8 @@ import {
   TOKEN_PATTERN,
   type Lease,
   type LeaseHolder,
-} from './lease.js';
-import type { LeaseSettings } from './options.js';
+} from './lease.ts';
+import type { LeaseSettings } from './options.ts';
 
 /** The result of reading a Lease. */
 export interface LeaseReadResult {

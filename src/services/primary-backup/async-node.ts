@@ -1,24 +1,24 @@
-import { checkBytes, copyBytes } from '../../base/core/bytes.js';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reporter, createWarnOnce } from '../../base/core/report.js';
-import { checkSignal, sleep, unlessAborted, waitAtMost } from '../../base/waiting/index.js';
-import { Lifetime } from '../../base/waiting/lifetime.js';
-import { pendingCheckpoint } from '../../io/driver/checkpoint.js';
-import { Emitter } from '../../io/driver/emitter.js';
-import { nodeFailedError, callListeners, emitFailure } from '../../io/driver/node-events.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { proposalLostError, tooLargeEntryError } from '../../replication/log/log-errors.js';
-import { failureProblem } from '../../replication/log/problems.js';
-import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.js';
-import type { ChangeMembersOptions, MembershipRequest } from '../../replication/log/replicated-log.js';
-import { copiedChunks, hasSnapshots, restoreFrom, takeSnapshot } from '../../replication/log/snapshot-contract.js';
-import type { AnyStateMachine, StateMachine } from '../../replication/log/state-machine.js';
-import type { LostRange } from './messages.js';
-import { KEYS, resolveNodeOptions, type PrimaryBackupNodeOptions, type Settings } from './node-options.js';
-import { AppliedPosition, type SessionPositions } from './node-positions.js';
-import { PrimaryBackupNode, type PrimaryBackupEvents, type PrimaryBackupStatus, type PromoteOptions } from './node.js';
+import { checkBytes, copyBytes } from '../../base/core/bytes.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { reporter, createWarnOnce } from '../../base/core/report.ts';
+import { checkSignal, sleep, unlessAborted, waitAtMost } from '../../base/waiting/index.ts';
+import { Lifetime } from '../../base/waiting/lifetime.ts';
+import { pendingCheckpoint } from '../../io/driver/checkpoint.ts';
+import { Emitter } from '../../io/driver/emitter.ts';
+import { nodeFailedError, callListeners, emitFailure } from '../../io/driver/node-events.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { proposalLostError, tooLargeEntryError } from '../../replication/log/log-errors.ts';
+import { failureProblem } from '../../replication/log/problems.ts';
+import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.ts';
+import type { ChangeMembersOptions, MembershipRequest } from '../../replication/log/replicated-log.ts';
+import { copiedChunks, hasSnapshots, restoreFrom, takeSnapshot } from '../../replication/log/snapshot-contract.ts';
+import type { AnyStateMachine, StateMachine } from '../../replication/log/state-machine.ts';
+import type { LostRange } from './messages.ts';
+import { KEYS, resolveNodeOptions, type PrimaryBackupNodeOptions, type Settings } from './node-options.ts';
+import { AppliedPosition, type SessionPositions } from './node-positions.ts';
+import { PrimaryBackupNode, type PrimaryBackupEvents, type PrimaryBackupStatus, type PromoteOptions } from './node.ts';
 
 /** Options of an {@link AsyncPrimaryBackupNode}. */
 export type AsyncPrimaryBackupNodeOptions<Result = unknown, Machine = StateMachine<Result>> = Omit<

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { output, write } from '../../replication/consensus/leader-log/context.js';
-import { lastIndexOfTerm, lastTerm, termAt } from '../../replication/consensus/leader-log/log.js';
-import { acknowledgedMarker } from '../../replication/log/markers.js';
-import type { FailoverOutput } from './messages.js';
-import type { PrimaryBackupServer, PrimaryBackupState } from './state.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { output, write } from '../../replication/consensus/leader-log/context.ts';
+import { lastIndexOfTerm, lastTerm, termAt } from '../../replication/consensus/leader-log/log.ts';
+import { acknowledgedMarker } from '../../replication/log/markers.ts';
+import type { FailoverOutput } from './messages.ts';
+import type { PrimaryBackupServer, PrimaryBackupState } from './state.ts';
 
 /*
  * In asynchronous mode, as in synchronous mode, an entry is committed once the whole in-sync set has it. The difference

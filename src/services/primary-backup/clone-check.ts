@@ -1,12 +1,12 @@
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { applyRedirect } from '../../io/driver/member-addresses.js';
-import type { Member } from '../../io/driver/members.js';
-import { membersIn } from '../../replication/consensus/leader-log/configuration.js';
-import { currentConfiguration } from '../../replication/consensus/leader-log/state.js';
-import { seeRecoveryGuide } from '../../replication/log/log-errors.js';
-import type { Settings } from './node-options.js';
-import { MAX_ENDS, type EpochRecord } from './record.js';
-import type { PrimaryBackupState } from './state.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { applyRedirect } from '../../io/driver/member-addresses.ts';
+import type { Member } from '../../io/driver/members.ts';
+import { membersIn } from '../../replication/consensus/leader-log/configuration.ts';
+import { currentConfiguration } from '../../replication/consensus/leader-log/state.ts';
+import { seeRecoveryGuide } from '../../replication/log/log-errors.ts';
+import type { Settings } from './node-options.ts';
+import { MAX_ENDS, type EpochRecord } from './record.ts';
+import type { PrimaryBackupState } from './state.ts';
 
 /**
  * How many election timeouts a possible clone waits for a running primary to react (see {@link CloneCheck}). A primary

@@ -1,6 +1,6 @@
-import { formatClusterId, stampOf } from '../../replication/log/cluster-id.js';
-import type { EpochRecord } from './record.js';
-import type { PrimaryBackupState } from './state.js';
+import { formatClusterId, stampOf } from '../../replication/log/cluster-id.ts';
+import type { EpochRecord } from './record.ts';
+import type { PrimaryBackupState } from './state.ts';
 
 /**
  * The id of this member's cluster, final or proposed. The stored value (the stamp) is negative while the id is only

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { lastTerm } from '../../replication/consensus/leader-log/log.js';
-import { isReplication, type LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
-import { createDivergenceChecks } from '../../replication/consensus/leader-log/node/divergence-checks.js';
-import type { DivergenceChecks } from '../../replication/log/divergence-detector.js';
-import type { PrimaryBackupState } from './state.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { lastTerm } from '../../replication/consensus/leader-log/log.ts';
+import { isReplication, type LeaderLogMessage } from '../../replication/consensus/leader-log/messages.ts';
+import { createDivergenceChecks } from '../../replication/consensus/leader-log/node/divergence-checks.ts';
+import type { DivergenceChecks } from '../../replication/log/divergence-detector.ts';
+import type { PrimaryBackupState } from './state.ts';
 
 /**
  * Extends the divergence checks to detect two primaries in one epoch. A store that has lost writes can assign an epoch

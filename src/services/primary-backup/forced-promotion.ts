@@ -1,9 +1,9 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { highestKnownCommit } from '../../replication/consensus/leader-log/commit-marker.js';
-import { lastTerm } from '../../replication/consensus/leader-log/log.js';
-import { isReplication, type LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
-import { createDivergenceChecks } from '../../replication/consensus/leader-log/node/divergence-checks.js';
-import type { PrimaryBackupState } from './state.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { highestKnownCommit } from '../../replication/consensus/leader-log/commit-marker.ts';
+import { lastTerm } from '../../replication/consensus/leader-log/log.ts';
+import { isReplication, type LeaderLogMessage } from '../../replication/consensus/leader-log/messages.ts';
+import { createDivergenceChecks } from '../../replication/consensus/leader-log/node/divergence-checks.ts';
+import type { PrimaryBackupState } from './state.ts';
 
 /*
  * A restarted member refuses to overwrite entries that it knew to be committed. A forced promotion overrides that: the

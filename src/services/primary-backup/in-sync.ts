@@ -1,17 +1,17 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { and, choose, type QuorumSystem } from '../../base/quorum/system.js';
-import type { Position } from '../../replication/consensus/joining.js';
-import { voterIdsIn } from '../../replication/consensus/leader-log/configuration.js';
-import type { Configuration } from '../../replication/consensus/leader-log/entry.js';
-import { nextConfiguration } from '../../replication/consensus/leader-log/membership.js';
-import { peerOf, reachedByQuorum } from '../../replication/consensus/leader-log/progress.js';
-import { becomeFollower, isVoter, voterIds } from '../../replication/consensus/leader-log/roles.js';
-import { currentConfiguration } from '../../replication/consensus/leader-log/state.js';
-import { usesAckCount, minCopies } from './options.js';
-import { nextRecordClusterId } from './cluster-id.js';
-import { isSameRecord, MAX_ENDS, type EpochRecord } from './record.js';
-import type { Lag, PrimaryBackupServer, Office } from './state.js';
-import { writeRecord } from './store-requests.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { and, choose, type QuorumSystem } from '../../base/quorum/system.ts';
+import type { Position } from '../../replication/consensus/joining.ts';
+import { voterIdsIn } from '../../replication/consensus/leader-log/configuration.ts';
+import type { Configuration } from '../../replication/consensus/leader-log/entry.ts';
+import { nextConfiguration } from '../../replication/consensus/leader-log/membership.ts';
+import { peerOf, reachedByQuorum } from '../../replication/consensus/leader-log/progress.ts';
+import { becomeFollower, isVoter, voterIds } from '../../replication/consensus/leader-log/roles.ts';
+import { currentConfiguration } from '../../replication/consensus/leader-log/state.ts';
+import { usesAckCount, minCopies } from './options.ts';
+import { nextRecordClusterId } from './cluster-id.ts';
+import { isSameRecord, MAX_ENDS, type EpochRecord } from './record.ts';
+import type { Lag, PrimaryBackupServer, Office } from './state.ts';
+import { writeRecord } from './store-requests.ts';
 
 /*
  * The in-sync set lists the members whose copies count towards a commit. It is kept in a record in the coordination

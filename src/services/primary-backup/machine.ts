@@ -1,9 +1,9 @@
-import { LeaderLogMachine } from '../../replication/consensus/leader-log/machine.js';
-import { restoreAcknowledged } from './asynchronous.js';
-import type { PrimaryBackupCommand, PrimaryBackupMessage, PrimaryBackupOutput } from './messages.js';
-import { resolveOptions, type PrimaryBackupOptions } from './options.js';
-import { PRIMARY_BACKUP } from './rules.js';
-import type { PrimaryBackupState } from './state.js';
+import { LeaderLogMachine } from '../../replication/consensus/leader-log/machine.ts';
+import { restoreAcknowledged } from './asynchronous.ts';
+import type { PrimaryBackupCommand, PrimaryBackupMessage, PrimaryBackupOutput } from './messages.ts';
+import { resolveOptions, type PrimaryBackupOptions } from './options.ts';
+import { PRIMARY_BACKUP } from './rules.ts';
+import type { PrimaryBackupState } from './state.ts';
 
 /**
  * A primary or a backup as a `Machine`. The machine does no I/O: it asks its host to read and write the record in the

@@ -2,13 +2,13 @@
  * The messages, commands and outputs of the primary-backup protocol. An epoch is one primary's tenure. "The record" is
  * the entry in the coordination store that names the current epoch, its primary and the in-sync members.
  */
-import { count, parseFields, bool, type ParsersByType } from '../../replication/consensus/fields.js';
-import type { Position } from '../../replication/consensus/joining.js';
-import type { LeaderLogCommand, LeaderLogOutput } from '../../replication/consensus/leader-log/commands.js';
-import type { LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
-import { parseLogMessage } from '../../replication/consensus/leader-log/parse.js';
-import { parsePosition, type EpochRecord } from './record.js';
-import type { PrimaryBackupRole } from './state.js';
+import { count, parseFields, bool, type ParsersByType } from '../../replication/consensus/fields.ts';
+import type { Position } from '../../replication/consensus/joining.ts';
+import type { LeaderLogCommand, LeaderLogOutput } from '../../replication/consensus/leader-log/commands.ts';
+import type { LeaderLogMessage } from '../../replication/consensus/leader-log/messages.ts';
+import { parseLogMessage } from '../../replication/consensus/leader-log/parse.ts';
+import { parsePosition, type EpochRecord } from './record.ts';
+import type { PrimaryBackupRole } from './state.ts';
 
 /** A message between a primary and its backups. `term` is the epoch. @group Machine */
 export type PrimaryBackupMessage = FailoverMessage | LeaderLogMessage;

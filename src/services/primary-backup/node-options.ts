@@ -1,24 +1,24 @@
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { checkNumber, checkOptions } from '../../base/core/options.js';
-import { checkMethods } from '../../io/driver/check-methods.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkMethods } from '../../io/driver/check-methods.ts';
 import {
   FLOW_CONTROL_KEYS,
   resolveLeaderLogNodeOptions,
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
-} from '../../replication/consensus/leader-log/node/options.js';
-import type { SetByNode } from '../../replication/log/log-machine-options.js';
-import { LOG_NODE_KEYS } from '../../replication/log/log-options.js';
-import type { AnyStateMachine, StateMachine } from '../../replication/log/state-machine.js';
-import { checkKey } from '../coordination/checks.js';
-import type { CoordinationStore } from '../coordination/store.js';
+} from '../../replication/consensus/leader-log/node/options.ts';
+import type { SetByNode } from '../../replication/log/log-machine-options.ts';
+import { LOG_NODE_KEYS } from '../../replication/log/log-options.ts';
+import type { AnyStateMachine, StateMachine } from '../../replication/log/state-machine.ts';
+import { checkKey } from '../coordination/checks.ts';
+import type { CoordinationStore } from '../coordination/store.ts';
 import {
   usesAckCount,
   minCopies,
   resolveOptions,
   type PrimaryBackupOptions,
   type ResolvedPrimaryBackupOptions,
-} from './options.js';
+} from './options.ts';
 
 /** Options of a {@link PrimaryBackupNode}. */
 export interface PrimaryBackupNodeOptions<Result = unknown, Machine = StateMachine<Result>>

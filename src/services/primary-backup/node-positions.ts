@@ -1,9 +1,9 @@
-import { QuorateError } from '../../base/core/errors.js';
-import { callListeners } from '../../io/driver/node-events.js';
-import type { Position } from '../../replication/consensus/joining.js';
-import type { SessionReplicaOptions } from '../../replication/session-token/replica.js';
-import { endOfEpoch, knowsEpochEnds } from './asynchronous.js';
-import type { PrimaryBackupState } from './state.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { callListeners } from '../../io/driver/node-events.ts';
+import type { Position } from '../../replication/consensus/joining.ts';
+import type { SessionReplicaOptions } from '../../replication/session-token/replica.ts';
+import { endOfEpoch, knowsEpochEnds } from './asynchronous.ts';
+import type { PrimaryBackupState } from './state.ts';
 
 /** A member's log positions, for a `SessionReplica` from `quorate/session-token`. */
 export type SessionPositions = Pick<SessionReplicaOptions, 'positions' | 'onChange' | 'endOf' | 'settle'>;

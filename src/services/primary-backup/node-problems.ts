@@ -1,15 +1,15 @@
 /** Explains to operators why a primary-backup cluster has no primary or too few copies, and what to do about it. */
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { voterIdsIn } from '../../replication/consensus/leader-log/configuration.js';
-import { lastTerm } from '../../replication/consensus/leader-log/log.js';
-import { currentConfiguration } from '../../replication/consensus/leader-log/state.js';
-import type { MemberProblem } from '../../replication/log/problems.js';
-import type { Obstacle } from './messages.js';
-import type { Settings } from './node-options.js';
-import { minCopies } from './options.js';
-import { isRecordOutdated, lacksReportedCommit, promotionObstacle } from './promotion.js';
-import type { PrimaryBackupState } from './state.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { voterIdsIn } from '../../replication/consensus/leader-log/configuration.ts';
+import { lastTerm } from '../../replication/consensus/leader-log/log.ts';
+import { currentConfiguration } from '../../replication/consensus/leader-log/state.ts';
+import type { MemberProblem } from '../../replication/log/problems.ts';
+import type { Obstacle } from './messages.ts';
+import type { Settings } from './node-options.ts';
+import { minCopies } from './options.ts';
+import { isRecordOutdated, lacksReportedCommit, promotionObstacle } from './promotion.ts';
+import type { PrimaryBackupState } from './state.ts';
 
 /** The inputs from which problem and error messages are built. */
 export interface ProblemContext {

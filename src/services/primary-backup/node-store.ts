@@ -2,17 +2,17 @@
  * Connects the I/O-free protocol machine to the coordination store, where the cluster's record names the current epoch,
  * primary and in-sync members.
  */
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.js';
-import { isError } from '../../base/core/reason.js';
-import { reporter, type Report } from '../../base/core/report.js';
-import { sleepInBackground, withTimeout } from '../../base/waiting/index.js';
-import { CloneCheck } from './clone-check.js';
-import type { FailoverCommand, FailoverOutput } from './messages.js';
-import { requireSafeStore, type Settings } from './node-options.js';
-import { clusterIdOf } from './cluster-id.js';
-import { formatRecord, parseRecord, type EpochRecord } from './record.js';
-import type { PrimaryBackupState } from './state.js';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.ts';
+import { isError } from '../../base/core/reason.ts';
+import { reporter, type Report } from '../../base/core/report.ts';
+import { sleepInBackground, withTimeout } from '../../base/waiting/index.ts';
+import { CloneCheck } from './clone-check.ts';
+import type { FailoverCommand, FailoverOutput } from './messages.ts';
+import { requireSafeStore, type Settings } from './node-options.ts';
+import { clusterIdOf } from './cluster-id.ts';
+import { formatRecord, parseRecord, type EpochRecord } from './record.ts';
+import type { PrimaryBackupState } from './state.ts';
 
 type RecordRequest = FailoverOutput & { readonly type: 'readRecord' | 'writeRecord' };
 

@@ -1,29 +1,29 @@
-import { InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkBoolean, checkOptionKeys } from '../../base/core/options.js';
-import { asOneCall } from '../../base/core/outcome.js';
-import { isQuorum } from '../../base/quorum/decide.js';
-import { holdProcessUntil } from '../../base/waiting/index.js';
-import { Lifetime } from '../../base/waiting/lifetime.js';
-import { idsOf } from '../../io/driver/members.js';
-import { callListeners } from '../../io/driver/node-events.js';
-import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
-import type { Position } from '../../replication/consensus/joining.js';
-import type { LeaderLogCommand } from '../../replication/consensus/leader-log/commands.js';
-import { termAt } from '../../replication/consensus/leader-log/log.js';
-import type { LeaderLogStatus } from '../../replication/consensus/leader-log/node/status.js';
-import { LeaderLogNode, type LeaderLogEvents } from '../../replication/consensus/leader-log/node/node.js';
-import { recover } from '../../replication/consensus/leader-log/recovery.js';
-import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.js';
-import type { ChangeMembersOptions, MembershipRequest } from '../../replication/log/replicated-log.js';
-import type { AnyStateMachine } from '../../replication/log/state-machine.js';
-import { awaitsRecord } from './forced-promotion.js';
-import { quorumOfRecord } from './in-sync.js';
-import { PrimaryBackupMachine } from './machine.js';
-import { parseMessage, type FailoverCommand, type FailoverOutput, type LostRange } from './messages.js';
-import { epochDivergenceChecks } from './divergence-checks.js';
-import { KEYS, resolveNodeOptions, type PrimaryBackupNodeOptions, type Settings } from './node-options.js';
-import { AppliedPosition, noTokenError, type SessionPositions } from './node-positions.js';
+import { InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkBoolean, checkOptionKeys } from '../../base/core/options.ts';
+import { asOneCall } from '../../base/core/outcome.ts';
+import { isQuorum } from '../../base/quorum/decide.ts';
+import { holdProcessUntil } from '../../base/waiting/index.ts';
+import { Lifetime } from '../../base/waiting/lifetime.ts';
+import { idsOf } from '../../io/driver/members.ts';
+import { callListeners } from '../../io/driver/node-events.ts';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
+import type { Position } from '../../replication/consensus/joining.ts';
+import type { LeaderLogCommand } from '../../replication/consensus/leader-log/commands.ts';
+import { termAt } from '../../replication/consensus/leader-log/log.ts';
+import type { LeaderLogStatus } from '../../replication/consensus/leader-log/node/status.ts';
+import { LeaderLogNode, type LeaderLogEvents } from '../../replication/consensus/leader-log/node/node.ts';
+import { recover } from '../../replication/consensus/leader-log/recovery.ts';
+import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.ts';
+import type { ChangeMembersOptions, MembershipRequest } from '../../replication/log/replicated-log.ts';
+import type { AnyStateMachine } from '../../replication/log/state-machine.ts';
+import { awaitsRecord } from './forced-promotion.ts';
+import { quorumOfRecord } from './in-sync.ts';
+import { PrimaryBackupMachine } from './machine.ts';
+import { parseMessage, type FailoverCommand, type FailoverOutput, type LostRange } from './messages.ts';
+import { epochDivergenceChecks } from './divergence-checks.ts';
+import { KEYS, resolveNodeOptions, type PrimaryBackupNodeOptions, type Settings } from './node-options.ts';
+import { AppliedPosition, noTokenError, type SessionPositions } from './node-positions.ts';
 import {
   clusterProblems,
   notInSyncError,
@@ -31,10 +31,10 @@ import {
   tooFewVotersError,
   votersNeeded,
   type ProblemContext,
-} from './node-problems.js';
-import { RecordAccess } from './node-store.js';
-import { minCopies } from './options.js';
-import { initialState, type PrimaryBackupRole, type PrimaryBackupState } from './state.js';
+} from './node-problems.ts';
+import { RecordAccess } from './node-store.ts';
+import { minCopies } from './options.ts';
+import { initialState, type PrimaryBackupRole, type PrimaryBackupState } from './state.ts';
 
 /** The events of a {@link PrimaryBackupNode}, with the arguments of their listeners. */
 export interface PrimaryBackupEvents extends LeaderLogEvents<PrimaryBackupRole> {

@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { MAX_MEMBERS } from '../../io/driver/members.js';
-import { resolveLeaderLogOptions, type LeaderLogOptions } from '../../replication/consensus/leader-log/options.js';
-import { ELECTION_TIMEOUT_MS } from '../../replication/log/log-options.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { MAX_MEMBERS } from '../../io/driver/members.ts';
+import { resolveLeaderLogOptions, type LeaderLogOptions } from '../../replication/consensus/leader-log/options.ts';
+import { ELECTION_TIMEOUT_MS } from '../../replication/log/log-options.ts';
 
 /** Options of a {@link PrimaryBackupMachine}. Give all members the same options; the primary's options apply. */
 export interface PrimaryBackupOptions extends Omit<LeaderLogOptions, 'checkQuorum' | 'leaseReads' | 'maxClockDrift'> {

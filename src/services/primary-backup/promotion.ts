@@ -1,33 +1,33 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import { tally, type VoteResult } from '../../base/quorum/decide.js';
-import { choose } from '../../base/quorum/system.js';
-import { isBefore, type Position } from '../../replication/consensus/joining.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { tally, type VoteResult } from '../../base/quorum/decide.ts';
+import { choose } from '../../base/quorum/system.ts';
+import { isBefore, type Position } from '../../replication/consensus/joining.ts';
 import {
   isEligible,
   isUpToDate,
   lastEntry,
   leaderIsAlive,
   mayVote,
-} from '../../replication/consensus/leader-log/candidates.js';
-import { highestKnownCommit } from '../../replication/consensus/leader-log/commit-marker.js';
-import { output, send } from '../../replication/consensus/leader-log/context.js';
-import { diskStalled } from '../../replication/consensus/leader-log/durability.js';
-import { lastTerm, termAt } from '../../replication/consensus/leader-log/log.js';
-import { becomeLeader } from '../../replication/consensus/leader-log/leader.js';
+} from '../../replication/consensus/leader-log/candidates.ts';
+import { highestKnownCommit } from '../../replication/consensus/leader-log/commit-marker.ts';
+import { output, send } from '../../replication/consensus/leader-log/context.ts';
+import { diskStalled } from '../../replication/consensus/leader-log/durability.ts';
+import { lastTerm, termAt } from '../../replication/consensus/leader-log/log.ts';
+import { becomeLeader } from '../../replication/consensus/leader-log/leader.ts';
 import {
   becomeFollower,
   randomizeElectionTimeout,
   memberIds,
   resetElectionTimer,
   voterIds,
-} from '../../replication/consensus/leader-log/roles.js';
-import { newPrimaryState, markGone, pauseSince } from './in-sync.js';
-import type { FailoverMessage, FailoverOutput, Obstacle } from './messages.js';
-import { usesAckCount, minCopies } from './options.js';
-import { nextRecordClusterId } from './cluster-id.js';
-import type { EpochRecord } from './record.js';
-import type { PrimaryBackupServer, PrimaryBackupState, Promotion } from './state.js';
-import { readRecord, writeRecord } from './store-requests.js';
+} from '../../replication/consensus/leader-log/roles.ts';
+import { newPrimaryState, markGone, pauseSince } from './in-sync.ts';
+import type { FailoverMessage, FailoverOutput, Obstacle } from './messages.ts';
+import { usesAckCount, minCopies } from './options.ts';
+import { nextRecordClusterId } from './cluster-id.ts';
+import type { EpochRecord } from './record.ts';
+import type { PrimaryBackupServer, PrimaryBackupState, Promotion } from './state.ts';
+import { readRecord, writeRecord } from './store-requests.ts';
 
 /*
  * How a backup becomes the primary:

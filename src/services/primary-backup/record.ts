@@ -2,9 +2,9 @@
  * The record that a primary-backup cluster keeps in the coordination store. An epoch is one primary's tenure; the log
  * calls it a term.
  */
-import { tryParseJson } from '../../base/core/json.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { MAX_MEMBERS } from '../../io/driver/members.js';
+import { tryParseJson } from '../../base/core/json.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { MAX_MEMBERS } from '../../io/driver/members.ts';
 import {
   count,
   identity,
@@ -12,8 +12,8 @@ import {
   parseFields,
   parseList,
   type FieldParsers,
-} from '../../replication/consensus/fields.js';
-import type { Position } from '../../replication/consensus/joining.js';
+} from '../../replication/consensus/fields.ts';
+import type { Position } from '../../replication/consensus/joining.ts';
 
 /** The maximum number of epochs whose ends the record lists. */
 export const MAX_ENDS = 64;

@@ -1,15 +1,15 @@
-import { reached } from '../../base/quorum/reached.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { isEligible, lastEntry, mayBeRemoved } from '../../replication/consensus/leader-log/candidates.js';
-import { output, send } from '../../replication/consensus/leader-log/context.js';
-import { notifyRemoved } from '../../replication/consensus/leader-log/membership.js';
-import type { Protocol } from '../../replication/consensus/leader-log/protocol.js';
-import { randomizeElectionTimeout, voterIds } from '../../replication/consensus/leader-log/roles.js';
-import { appliableIndex, mayCompact, saveAcknowledged, trackAcknowledged } from './asynchronous.js';
-import { applyForcedPromotion } from './forced-promotion.js';
-import { mayChangeTo, markGone, publishRecord, quorum, handleRecordChange, updateInSync } from './in-sync.js';
-import type { FailoverCommand, FailoverMessage, FailoverOutput } from './messages.js';
-import { usesAckCount } from './options.js';
+import { reached } from '../../base/quorum/reached.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { isEligible, lastEntry, mayBeRemoved } from '../../replication/consensus/leader-log/candidates.ts';
+import { output, send } from '../../replication/consensus/leader-log/context.ts';
+import { notifyRemoved } from '../../replication/consensus/leader-log/membership.ts';
+import type { Protocol } from '../../replication/consensus/leader-log/protocol.ts';
+import { randomizeElectionTimeout, voterIds } from '../../replication/consensus/leader-log/roles.ts';
+import { appliableIndex, mayCompact, saveAcknowledged, trackAcknowledged } from './asynchronous.ts';
+import { applyForcedPromotion } from './forced-promotion.ts';
+import { mayChangeTo, markGone, publishRecord, quorum, handleRecordChange, updateInSync } from './in-sync.ts';
+import type { FailoverCommand, FailoverMessage, FailoverOutput } from './messages.ts';
+import { usesAckCount } from './options.ts';
 import {
   endPromotion,
   handleFence,
@@ -20,9 +20,9 @@ import {
   handleRecordClaimed,
   handleRecordRead,
   wakePromotion,
-} from './promotion.js';
-import type { PrimaryBackupServer, Office } from './state.js';
-import { updateStoreView, readRecord } from './store-requests.js';
+} from './promotion.ts';
+import type { PrimaryBackupServer, Office } from './state.ts';
+import { updateStoreView, readRecord } from './store-requests.ts';
 
 /**
  * The rules that plug primary-backup into the shared leader-log machine. Instead of a majority vote, a record in the

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Position } from '../../replication/consensus/joining.js';
-import type { Server } from '../../replication/consensus/leader-log/context.js';
-import { blankState, type LeaderLogState } from '../../replication/consensus/leader-log/state.js';
-import { resolveOptions, type PrimaryBackupOptions, type ResolvedPrimaryBackupOptions } from './options.js';
-import type { EpochRecord } from './record.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Position } from '../../replication/consensus/joining.ts';
+import type { Server } from '../../replication/consensus/leader-log/context.ts';
+import { blankState, type LeaderLogState } from '../../replication/consensus/leader-log/state.ts';
+import { resolveOptions, type PrimaryBackupOptions, type ResolvedPrimaryBackupOptions } from './options.ts';
+import type { EpochRecord } from './record.ts';
 
 /**
  * The role of a server. The primary is the `leader`, and backups are `follower`s. A `candidate` has got an epoch from

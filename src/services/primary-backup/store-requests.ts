@@ -2,10 +2,10 @@
  * The protocol's requests to the coordination store, whose record names the cluster's epoch, primary and in-sync
  * members. The machine does no I/O, so each request is an output that its host performs.
  */
-import { output } from '../../replication/consensus/leader-log/context.js';
-import type { FailoverCommand, FailoverOutput } from './messages.js';
-import { isOlderRecord, type EpochRecord } from './record.js';
-import type { PrimaryBackupServer } from './state.js';
+import { output } from '../../replication/consensus/leader-log/context.ts';
+import type { FailoverCommand, FailoverOutput } from './messages.ts';
+import { isOlderRecord, type EpochRecord } from './record.ts';
+import type { PrimaryBackupServer } from './state.ts';
 
 /** Asks the host to read the record. Responses to earlier requests are ignored from now on. */
 export function readRecord(member: PrimaryBackupServer): void {

@@ -1,15 +1,15 @@
-import { ClosedError, isQuorateError, OverloadedError } from '../../base/core/errors.js';
-import { reporter, warn, type Report, type ReportOptions } from '../../base/core/report.js';
-import { WaitingCalls, holdProcessUntil } from '../../base/waiting/index.js';
-import type { Sample } from './observation.js';
-import type { RouterSettings } from './options.js';
-import { Poller } from './poller.js';
-import { isSlow } from './primary.js';
-import { mysqlProbe } from './probes/mysql.js';
-import { postgresProbe, type Timelines } from './probes/postgres.js';
-import { Routing, type RouteRequest, type Route } from './routing.js';
-import { EMPTY_HISTORY } from './session-entries.js';
-import { Topology, type ServerProblem } from './topology.js';
+import { ClosedError, isQuorateError, OverloadedError } from '../../base/core/errors.ts';
+import { reporter, warn, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { WaitingCalls, holdProcessUntil } from '../../base/waiting/index.ts';
+import type { Sample } from './observation.ts';
+import type { RouterSettings } from './options.ts';
+import { Poller } from './poller.ts';
+import { isSlow } from './primary.ts';
+import { mysqlProbe } from './probes/mysql.ts';
+import { postgresProbe, type Timelines } from './probes/postgres.ts';
+import { Routing, type RouteRequest, type Route } from './routing.ts';
+import { EMPTY_HISTORY } from './session-entries.ts';
+import { Topology, type ServerProblem } from './topology.ts';
 
 const FILTER_ADVICE = 'so reads there can miss writes; remove the filter, or read only tables that it replicates';
 

@@ -1,5 +1,5 @@
-import { createAsyncStorage } from '../../base/core/system.js';
-import type { Fallback } from './routing.js';
+import { createAsyncStorage } from '../../base/core/system.ts';
+import type { Fallback } from './routing.ts';
 
 /**
  * Tracks the fallback read (a read sent to the primary because no replica could serve it) in which the current call is

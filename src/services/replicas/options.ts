@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/core/clock.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
 import {
   checkFunction,
   checkList,
@@ -7,13 +7,13 @@ import {
   checkOptionKeys,
   checkOptions,
   checkRecord,
-} from '../../base/core/options.js';
-import type { ReportOptions } from '../../base/core/report.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
-import type { Database } from '../../io/sql/database.js';
-import type { Session } from '../../replication/session-token/token.js';
-import type { Balancer } from '../../traffic/balancer/balancer.js';
-import { PowerOfTwoChoices } from '../../traffic/balancer/power-of-two-choices.js';
+} from '../../base/core/options.ts';
+import type { ReportOptions } from '../../base/core/report.ts';
+import { checkClock, systemRandom } from '../../base/core/system.ts';
+import type { Database } from '../../io/sql/database.ts';
+import type { Session } from '../../replication/session-token/token.ts';
+import type { Balancer } from '../../traffic/balancer/balancer.ts';
+import { PowerOfTwoChoices } from '../../traffic/balancer/power-of-two-choices.ts';
 
 /**
  * Options of {@link openReplicaRouter}.

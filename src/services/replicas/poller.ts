@@ -1,8 +1,8 @@
-import type { Clock } from '../../base/core/clock.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import { Batch, WakeablePause, withTimeout, type WaitLimit } from '../../base/waiting/index.js';
-import type { Database } from '../../io/sql/database.js';
-import type { Probe, Sample } from './observation.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { Batch, WakeablePause, withTimeout, type WaitLimit } from '../../base/waiting/index.ts';
+import type { Database } from '../../io/sql/database.ts';
+import type { Probe, Sample } from './observation.ts';
 
 /** The poll interval while calls are waiting, in milliseconds. */
 const FAST_POLL_MS = 4;

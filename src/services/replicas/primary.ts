@@ -1,7 +1,7 @@
 /** Determines which database server is the primary, from the latest poll of each server. */
-import { isQuorateError } from '../../base/core/errors.js';
-import { fullReasonOf } from '../../io/sql/errors.js';
-import { includes, marksWrittenBy, type Sample } from './observation.js';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { fullReasonOf } from '../../io/sql/errors.ts';
+import { includes, marksWrittenBy, type Sample } from './observation.ts';
 
 /** The polled state of one server. */
 export interface Server {

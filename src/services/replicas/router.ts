@@ -1,18 +1,18 @@
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkSignal } from '../../base/waiting/index.js';
-import { classifySqlError, fullReasonOf, hasCode } from '../../io/sql/errors.js';
-import type { Query } from '../../io/sql/query.js';
-import { statementsOf, type Statements } from '../../io/sql/statements.js';
-import type { Session } from '../../replication/session-token/token.js';
-import { Cluster } from './cluster.js';
-import { FallbackContext } from './nesting.js';
-import { marksWrittenBy } from './observation.js';
-import { checkMs, resolveRouterSettings } from './options.js';
-import type { ReadRouteOptions, ReplicaRouterOptions, RouteOptions, RouterSettings } from './options.js';
-import type { Route } from './routing.js';
-import { EMPTY_HISTORY, SessionEntries, sessionOf, type SessionHistory } from './session-entries.js';
-import { describeServers, type ReplicaRouterStatus } from './status.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkSignal } from '../../base/waiting/index.ts';
+import { classifySqlError, fullReasonOf, hasCode } from '../../io/sql/errors.ts';
+import type { Query } from '../../io/sql/query.ts';
+import { statementsOf, type Statements } from '../../io/sql/statements.ts';
+import type { Session } from '../../replication/session-token/token.ts';
+import { Cluster } from './cluster.ts';
+import { FallbackContext } from './nesting.ts';
+import { marksWrittenBy } from './observation.ts';
+import { checkMs, resolveRouterSettings } from './options.ts';
+import type { ReadRouteOptions, ReplicaRouterOptions, RouteOptions, RouterSettings } from './options.ts';
+import type { Route } from './routing.ts';
+import { EMPTY_HISTORY, SessionEntries, sessionOf, type SessionHistory } from './session-entries.ts';
+import { describeServers, type ReplicaRouterStatus } from './status.ts';
 
 /** How many times `read` and `write` run their work if servers fail during it. */
 const MAX_ATTEMPTS = 3;

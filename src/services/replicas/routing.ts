@@ -2,13 +2,13 @@
  * Chooses the database server for each call of the replica router. A replica may serve a read only if it is fresh
  * enough, and has applied everything that the caller's session has seen.
  */
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { fullReasonOf } from '../../io/sql/errors.js';
-import type { Balancer, Lease } from '../../traffic/balancer/balancer.js';
-import { areForeign, describeMark, endOf, hasReached, includes, mayInclude, type Sample } from './observation.js';
-import { isSlow, type KnownServer } from './primary.js';
-import type { SessionHistory } from './session-entries.js';
-import type { Follower, Topology } from './topology.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { fullReasonOf } from '../../io/sql/errors.ts';
+import type { Balancer, Lease } from '../../traffic/balancer/balancer.ts';
+import { areForeign, describeMark, endOf, hasReached, includes, mayInclude, type Sample } from './observation.ts';
+import { isSlow, type KnownServer } from './primary.ts';
+import type { SessionHistory } from './session-entries.ts';
+import type { Follower, Topology } from './topology.ts';
 
 /** The requirements that a call places on its server. */
 export interface RouteRequest {

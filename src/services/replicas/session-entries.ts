@@ -2,9 +2,9 @@
  * Encodes what a session has read and written in its token, so that any process can route its later reads to a replica
  * that has caught up.
  */
-import { MalformedError } from '../../base/core/errors.js';
-import { Session, type Position, type SessionToken, decodeToken } from '../../replication/session-token/token.js';
-import { includes, type LogMark, type Observation } from './observation.js';
+import { MalformedError } from '../../base/core/errors.ts';
+import { Session, type Position, type SessionToken, decodeToken } from '../../replication/session-token/token.ts';
+import { includes, type LogMark, type Observation } from './observation.ts';
 
 /** The maximum length of a session token, which is the size limit of a cookie. */
 const MAX_TOKEN_LENGTH = 4096;

@@ -1,5 +1,5 @@
-import { fullReasonOf } from '../../io/sql/errors.js';
-import type { Topology } from './topology.js';
+import { fullReasonOf } from '../../io/sql/errors.ts';
+import type { Topology } from './topology.ts';
 
 /** A router's view of one server. */
 export interface RoutedServerStatus {

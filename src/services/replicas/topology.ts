@@ -1,4 +1,4 @@
-import { QuorateError } from '../../base/core/errors.js';
+import { QuorateError } from '../../base/core/errors.ts';
 import {
   areForeign,
   describeMark,
@@ -7,8 +7,8 @@ import {
   mayInclude,
   type LogMark,
   type Sample,
-} from './observation.js';
-import { findPrimary, type KnownServer, type Server } from './primary.js';
+} from './observation.ts';
+import { findPrimary, type KnownServer, type Server } from './primary.ts';
 
 /**
  * How many samples (poll results) of the primary are kept. Older ones are thinned out, which can only overstate a lag.

@@ -1,21 +1,21 @@
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
-import { checkLiveList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
-import type { Transport } from '../../base/core/transport.js';
-import { backOffMs, withAnySignal, withTimeout } from '../../base/waiting/index.js';
-import { MemberAddresses } from '../../io/driver/member-addresses.js';
-import { decodeOutput, decodeValue, encodeOutput, encodeValue } from '../../traffic/rpc/codecs.js';
-import type { CheckedOutputOf, InputOf, Methods, ServiceDefinition } from '../../traffic/rpc/contract.js';
-import { Endpoint } from '../../traffic/rpc/endpoint.js';
-import { markCallError } from '../../traffic/rpc/errors.js';
-import type { Middleware } from '../../traffic/rpc/middleware.js';
-import type { CallOptions, OutgoingCall } from '../../traffic/rpc/outgoing-call.js';
-import { serviceClient, type ClientSettings } from '../../traffic/rpc/service-client.js';
-import { checkSurrogates, messagePack } from '../../traffic/rpc/lone-surrogates.js';
-import type { CallBody } from '../../traffic/rpc/wire.js';
-import { checkShards, checkUnary, KEY_FIELD } from './service.js';
-import type { ShardOwner, Shards } from './shards.js';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { checkLiveList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { backOffMs, withAnySignal, withTimeout } from '../../base/waiting/index.ts';
+import { MemberAddresses } from '../../io/driver/member-addresses.ts';
+import { decodeOutput, decodeValue, encodeOutput, encodeValue } from '../../traffic/rpc/codecs.ts';
+import type { CheckedOutputOf, InputOf, Methods, ServiceDefinition } from '../../traffic/rpc/contract.ts';
+import { Endpoint } from '../../traffic/rpc/endpoint.ts';
+import { markCallError } from '../../traffic/rpc/errors.ts';
+import type { Middleware } from '../../traffic/rpc/middleware.ts';
+import type { CallOptions, OutgoingCall } from '../../traffic/rpc/outgoing-call.ts';
+import { serviceClient, type ClientSettings } from '../../traffic/rpc/service-client.ts';
+import { checkSurrogates, messagePack } from '../../traffic/rpc/lone-surrogates.ts';
+import type { CallBody } from '../../traffic/rpc/wire.ts';
+import { checkShards, checkUnary, KEY_FIELD } from './service.ts';
+import type { ShardOwner, Shards } from './shards.ts';
 
 /** Options of {@link shardClient}. */
 export interface ShardClientOptions {

@@ -1,11 +1,11 @@
 /** How a shard set is stored in the coordination store, and the local view that each process keeps of those keys. */
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { hashKey32 } from '../../base/hashing/key.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { checkName } from '../coordination/checks.js';
-import type { Entry } from '../coordination/entry.js';
-import type { CoordinationStore, WatchEvent } from '../coordination/store.js';
-import type { Preferences } from './plan.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { hashKey32 } from '../../base/hashing/key.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { checkName } from '../coordination/checks.ts';
+import type { Entry } from '../coordination/entry.ts';
+import type { CoordinationStore, WatchEvent } from '../coordination/store.ts';
+import type { Preferences } from './plan.ts';
 
 /** A process that can own shards. */
 export interface ShardMember {

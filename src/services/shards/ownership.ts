@@ -1,12 +1,12 @@
-import type { Clock } from '../../base/core/clock.js';
-import { ClosedError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
-import { asInterruption, isCausedByAbort } from '../../base/core/interruption.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
-import type { Report } from '../../base/core/report.js';
-import { deferred, onAbort, unlessAborted, waitAtMost, WakeablePause } from '../../base/waiting/index.js';
-import { RequestError } from '../../io/requests/request.js';
-import type { Session } from '../coordination/session.js';
-import type { Guard } from '../coordination/store.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { ClosedError, isQuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { asInterruption, isCausedByAbort } from '../../base/core/interruption.ts';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
+import type { Report } from '../../base/core/report.ts';
+import { deferred, onAbort, unlessAborted, waitAtMost, WakeablePause } from '../../base/waiting/index.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import type { Session } from '../coordination/session.ts';
+import type { Guard } from '../coordination/store.ts';
 
 /**
  * A shard that this process owns. Pass it as `guard` to writes of the store, and its `token` to everything else that

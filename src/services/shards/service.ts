@@ -1,13 +1,13 @@
-import { isInstance } from '../../base/core/copies.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { RequestError } from '../../io/requests/request.js';
-import type { CallContext } from '../../traffic/rpc/call-context.js';
-import type { CheckedInputOf, Methods, OutputOf, ServiceDefinition } from '../../traffic/rpc/contract.js';
-import { implement, type Handlers, type Implementation } from '../../traffic/rpc/routes.js';
-import { checkLabel } from '../engine-client/strings.js';
-import type { OwnedShard } from './ownership.js';
-import { Shards } from './shards.js';
+import { isInstance } from '../../base/core/copies.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import type { CallContext } from '../../traffic/rpc/call-context.ts';
+import type { CheckedInputOf, Methods, OutputOf, ServiceDefinition } from '../../traffic/rpc/contract.ts';
+import { implement, type Handlers, type Implementation } from '../../traffic/rpc/routes.ts';
+import { checkLabel } from '../engine-client/strings.ts';
+import type { OwnedShard } from './ownership.ts';
+import { Shards } from './shards.ts';
 
 /** The shard and context of a call to a sharded service. */
 export interface KeyedCall {

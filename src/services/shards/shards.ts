@@ -1,11 +1,11 @@
-import type { Clock } from '../../base/core/clock.js';
-import { sharedSymbol } from '../../base/core/copies.js';
-import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
-import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkHandler } from '../../base/core/callback-results.js';
-import { markCallResult } from '../../base/core/outcome.js';
-import type { ReportOptions } from '../../base/core/report.js';
-import { systemRandomId } from '../../base/core/system.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { sharedSymbol } from '../../base/core/copies.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkHandler } from '../../base/core/callback-results.ts';
+import { markCallResult } from '../../base/core/outcome.ts';
+import type { ReportOptions } from '../../base/core/report.ts';
+import { systemRandomId } from '../../base/core/system.ts';
 import {
   checkSignal,
   Feed,
@@ -13,20 +13,20 @@ import {
   retryForever,
   holdProcessUntil,
   withTimeout,
-} from '../../base/waiting/index.js';
-import { addWork } from '../../base/waiting/work.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { RequestError } from '../../io/requests/request.js';
-import { logOptionsOf, randomOf, createStoreReporter } from '../coordination/background.js';
-import { checkName, requireFencing } from '../coordination/checks.js';
-import { checkTtl } from '../coordination/session.js';
-import type { CoordinationStore } from '../coordination/store.js';
-import { backgroundRetryOptions, retryCall, signalOf } from '../coordination/waits.js';
-import { checkLabel } from '../engine-client/strings.js';
-import type { ShardOwnership, OwnedShard } from './ownership.js';
-import { agreeOnLayout, shardOf, ShardView, type ShardMember } from './layout.js';
-import { followStore, SessionMembership, type MembershipSettings } from './term.js';
-import { Waiters } from './waiters.js';
+} from '../../base/waiting/index.ts';
+import { addWork } from '../../base/waiting/work.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import { logOptionsOf, randomOf, createStoreReporter } from '../coordination/background.ts';
+import { checkName, requireFencing } from '../coordination/checks.ts';
+import { checkTtl } from '../coordination/session.ts';
+import type { CoordinationStore } from '../coordination/store.ts';
+import { backgroundRetryOptions, retryCall, signalOf } from '../coordination/waits.ts';
+import { checkLabel } from '../engine-client/strings.ts';
+import type { ShardOwnership, OwnedShard } from './ownership.ts';
+import { agreeOnLayout, shardOf, ShardView, type ShardMember } from './layout.ts';
+import { followStore, SessionMembership, type MembershipSettings } from './term.ts';
+import { Waiters } from './waiters.ts';
 
 /** Options of {@link openShards}. */
 export interface ShardsOptions extends ReportOptions, CallOptions {

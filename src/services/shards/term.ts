@@ -3,18 +3,18 @@
  * The keys are bound to a store session. A process joins anew in each session, and the stored field `term` is the id of
  * that membership.
  */
-import { isQuorateError } from '../../base/core/errors.js';
-import type { LogOptions } from '../../base/core/report.js';
-import { backOffMs, WakeablePause, withTimeout } from '../../base/waiting/index.js';
-import { randomOf, reportUnlessOutage } from '../coordination/background.js';
-import { notHeldError } from '../coordination/errors.js';
-import type { Session } from '../coordination/session.js';
-import type { CoordinationStore } from '../coordination/store.js';
-import { hasMoreInBatch } from '../coordination/watches.js';
-import { ShardFailures } from './failures.js';
-import { ShardOwnership, type OwnershipOptions } from './ownership.js';
-import { prefixOf, requireLayout, type Layout, type ShardView, type ShardMemberRecord } from './layout.js';
-import { isCurrent, planPreferred, PROTOCOL_VERSION } from './plan.js';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { LogOptions } from '../../base/core/report.ts';
+import { backOffMs, WakeablePause, withTimeout } from '../../base/waiting/index.ts';
+import { randomOf, reportUnlessOutage } from '../coordination/background.ts';
+import { notHeldError } from '../coordination/errors.ts';
+import type { Session } from '../coordination/session.ts';
+import type { CoordinationStore } from '../coordination/store.ts';
+import { hasMoreInBatch } from '../coordination/watches.ts';
+import { ShardFailures } from './failures.ts';
+import { ShardOwnership, type OwnershipOptions } from './ownership.ts';
+import { prefixOf, requireLayout, type Layout, type ShardView, type ShardMemberRecord } from './layout.ts';
+import { isCurrent, planPreferred, PROTOCOL_VERSION } from './plan.ts';
 
 /** The settings shared by all memberships of a process. */
 export interface MembershipSettings extends Omit<OwnershipOptions, 'failed'>, Layout {

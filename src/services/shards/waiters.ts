@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.js';
-import { ClosedError, OverloadedError } from '../../base/core/errors.js';
-import { WaitingCalls, type WaitLimit } from '../../base/waiting/index.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { ClosedError, OverloadedError } from '../../base/core/errors.ts';
+import { WaitingCalls, type WaitLimit } from '../../base/waiting/index.ts';
 
 const MAX_WAITING = 10_000;
 

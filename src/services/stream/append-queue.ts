@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.js';
-import { soon, waitAtMost } from '../../base/waiting/index.js';
-import { MAX_RECORDS, type NewRecord } from './engine.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { soon, waitAtMost } from '../../base/waiting/index.ts';
+import { MAX_RECORDS, type NewRecord } from './engine.ts';
 
 /** A call of `append` in an {@link AppendQueue}. */
 export interface QueuedAppend {

@@ -2,16 +2,16 @@
  * Implements `Stream.append`: batches concurrent calls into engine requests, splits them by partition, and retries
  * them. A call's `expected` is the version that its key must have, for optimistic concurrency.
  */
-import { sharedWeakSet } from '../../base/core/copies.js';
-import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { deferred, unlessAborted, withTimeout, type Deferred } from '../../base/waiting/index.js';
-import { UnconfirmedError } from '../../io/client/errors.js';
-import type { DriverQuery } from '../../io/sql/query.js';
-import type { WithPayloadLimit } from '../../replication/state/client.js';
-import { SendBuffer, shareRequest } from '../engine-client/send-buffer.js';
-import { AppendQueue, SLOW_MS, type QueuedAppend } from './append-queue.js';
+import { sharedWeakSet } from '../../base/core/copies.ts';
+import { isTemporary, meaningOf } from '../../base/core/error-meaning.ts';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { deferred, unlessAborted, withTimeout, type Deferred } from '../../base/waiting/index.ts';
+import { UnconfirmedError } from '../../io/client/errors.ts';
+import type { DriverQuery } from '../../io/sql/query.ts';
+import type { WithPayloadLimit } from '../../replication/state/client.ts';
+import { SendBuffer, shareRequest } from '../engine-client/send-buffer.ts';
+import { AppendQueue, SLOW_MS, type QueuedAppend } from './append-queue.ts';
 import {
   MAX_APPEND_BYTES,
   MAX_CALL_BYTES,
@@ -21,10 +21,10 @@ import {
   type Appended,
   type NewRecord,
   type StreamInfo,
-} from './engine.js';
-import { notVersioned, requireVersioned, type Log, type OpenedStream, type StreamLink } from './log.js';
-import { toPosition, type Position } from './position.js';
-import { IdCollisionResolver } from './id-collision-resolver.js';
+} from './engine.ts';
+import { notVersioned, requireVersioned, type Log, type OpenedStream, type StreamLink } from './log.ts';
+import { toPosition, type Position } from './position.ts';
+import { IdCollisionResolver } from './id-collision-resolver.ts';
 
 /** What `append` resolves with. */
 export interface AppendResult<PositionType = Position> {

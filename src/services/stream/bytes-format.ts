@@ -1,10 +1,10 @@
-import { isWellFormed } from '../../base/codec/utf8.js';
-import { isBytes } from '../../base/core/bytes.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkRecord } from '../../base/core/options.js';
-import { encoder } from '../../base/core/utf8.js';
-import * as Bytes from './bytes.js';
-import { checkHeaderSize, HEADER_NAME, type Format } from './record.js';
+import { isWellFormed } from '../../base/codec/utf8.ts';
+import { isBytes } from '../../base/core/bytes.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkRecord } from '../../base/core/options.ts';
+import { encoder } from '../../base/core/utf8.ts';
+import * as Bytes from './bytes.ts';
+import { checkHeaderSize, HEADER_NAME, type Format } from './record.ts';
 
 /**
  * The record codec for `format: 'bytes'`. Engines store only strings, so binary values are escaped as base64. Keys and

@@ -2,12 +2,12 @@
  * Encodes arbitrary bytes in the string fields of a `NewRecord`. Valid UTF-8 is normally stored as it is, and anything
  * else as `base64:...`. See decision 38.
  */
-import { fromBase64, toBase64 } from '../../base/core/binary-text.js';
-import { equalBytes } from '../../base/core/bytes.js';
-import { tryOrUndefined } from '../../base/core/callback-results.js';
-import { byteLength, createDecoder, encoder } from '../../base/core/utf8.js';
-import { hashKey128 } from '../../base/hashing/key.js';
-import type { NewRecord } from './engine.js';
+import { fromBase64, toBase64 } from '../../base/core/binary-text.ts';
+import { equalBytes } from '../../base/core/bytes.ts';
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
+import { byteLength, createDecoder, encoder } from '../../base/core/utf8.ts';
+import { hashKey128 } from '../../base/hashing/key.ts';
+import type { NewRecord } from './engine.ts';
 
 /** Bytes, or a string that represents its UTF-8 encoding. */
 export type Value = string | Uint8Array;

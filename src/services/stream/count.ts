@@ -1,4 +1,4 @@
-import type { StreamEngine, StreamInfo } from './engine.js';
+import type { StreamEngine, StreamInfo } from './engine.ts';
 
 /**
  * Estimates the number of records between two offsets. It excludes gaps, and divides by the engine's stride: the number

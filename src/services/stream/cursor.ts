@@ -1,14 +1,14 @@
-import type { Cancel } from '../../base/core/clock.js';
-import { isTemporary } from '../../base/core/error-meaning.js';
-import type { Report } from '../../base/core/report.js';
-import { retryTemporary, WakeablePause, holdProcessUntil, withAnySignal } from '../../base/waiting/index.js';
-import { throttleReports } from '../../io/client/errors.js';
-import { BACK_OFF } from '../engine-client/link.js';
-import type { RecordPage } from './engine.js';
-import type { Log, OpenedStream } from './log.js';
-import type { Offsets } from './position.js';
-import { ReadAhead } from './read-ahead.js';
-import { TruncationCheck } from './truncation-check.js';
+import type { Cancel } from '../../base/core/clock.ts';
+import { isTemporary } from '../../base/core/error-meaning.ts';
+import type { Report } from '../../base/core/report.ts';
+import { retryTemporary, WakeablePause, holdProcessUntil, withAnySignal } from '../../base/waiting/index.ts';
+import { throttleReports } from '../../io/client/errors.ts';
+import { BACK_OFF } from '../engine-client/link.ts';
+import type { RecordPage } from './engine.ts';
+import type { Log, OpenedStream } from './log.ts';
+import type { Offsets } from './position.ts';
+import { ReadAhead } from './read-ahead.ts';
+import { TruncationCheck } from './truncation-check.ts';
 
 /** A page of records and its partition. */
 export interface PartitionPage extends RecordPage {

@@ -2,12 +2,12 @@
  * The interfaces that a storage backend implements for streams: `StreamEngine` for partitioned records, and
  * `GroupEngine` for consumer groups.
  */
-import type { Cancel } from '../../base/core/clock.js';
-import type { QuorateError } from '../../base/core/errors.js';
-import { byteLength } from '../../base/core/utf8.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import type { DriverQuery } from '../../io/sql/query.js';
-import type { GroupRequest } from './group-request.js';
+import type { Cancel } from '../../base/core/clock.ts';
+import type { QuorateError } from '../../base/core/errors.ts';
+import { byteLength } from '../../base/core/utf8.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { DriverQuery } from '../../io/sql/query.ts';
+import type { GroupRequest } from './group-request.ts';
 
 export type { GroupRequest };
 

@@ -1,5 +1,5 @@
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import type { StreamInfo } from './engine.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import type { StreamInfo } from './engine.ts';
 
 /** Whether an error means that records were lost. Reassigning the partition to another process would not help. */
 export function isLossOfRecords(error: unknown): boolean {

@@ -3,10 +3,10 @@
  * record again hours later, so engines remember a hash of each such record's id, key and data. The hash excludes the
  * headers, because each attempt has different tracing headers.
  */
-import { bytesOf } from '../../base/hashing/key.js';
-import { digestOf, type Digest } from './embedded/tables.js';
-import { DEDUPE_WINDOW_MS, type NewRecord, type StreamInfo } from './engine.js';
-import { USER_ID_MARKER } from './id-collision-resolver.js';
+import { bytesOf } from '../../base/hashing/key.ts';
+import { digestOf, type Digest } from './embedded/tables.ts';
+import { DEDUPE_WINDOW_MS, type NewRecord, type StreamInfo } from './engine.ts';
+import { USER_ID_MARKER } from './id-collision-resolver.ts';
 
 /** How long a custom id is remembered unless newer ones evict it: seven days. */
 export const CUSTOM_ID_WINDOW_MS = 604_800_000;

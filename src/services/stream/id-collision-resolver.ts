@@ -1,9 +1,9 @@
 /** Handles a user-chosen record id that another key has already used, in an append with an `expected` version. */
-import { withUnknownOutcome } from '../../base/core/outcome.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { hashKey128 } from '../../base/hashing/key.js';
-import { shortKey } from './bytes.js';
-import type { Append, Appended, InTransaction, NewRecord, StreamEngine, StreamInfo } from './engine.js';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { hashKey128 } from '../../base/hashing/key.ts';
+import { shortKey } from './bytes.ts';
+import type { Append, Appended, InTransaction, NewRecord, StreamEngine, StreamInfo } from './engine.ts';
 
 /**
  * An expected version that no key can have, used to probe for a record id. Such an append never writes anything, and

@@ -2,16 +2,16 @@
  * The internal handle through which readers and writers reach one stream. It opens the stream lazily, checks its
  * layout, and resolves starting points to offsets.
  */
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { reporter, type Report } from '../../base/core/report.js';
-import type { DriverQuery } from '../../io/sql/query.js';
-import type { Link } from '../engine-client/link.js';
-import { HASH, shardOf } from '../shards/layout.js';
-import type { Bounds, RecordPage, StreamEngine, StreamInfo, StreamLayout, StreamRetention } from './engine.js';
-import { checkPosition, foreignPosition, parsePosition, toPosition, type Offsets, type Position } from './position.js';
-import { SharedRequests } from './shared-requests.js';
-import { Sweeper } from './sweeper.js';
-import { Tail } from './tail.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { reporter, type Report } from '../../base/core/report.ts';
+import type { DriverQuery } from '../../io/sql/query.ts';
+import type { Link } from '../engine-client/link.ts';
+import { HASH, shardOf } from '../shards/layout.ts';
+import type { Bounds, RecordPage, StreamEngine, StreamInfo, StreamLayout, StreamRetention } from './engine.ts';
+import { checkPosition, foreignPosition, parsePosition, toPosition, type Offsets, type Position } from './position.ts';
+import { SharedRequests } from './shared-requests.ts';
+import { Sweeper } from './sweeper.ts';
+import { Tail } from './tail.ts';
 
 export type StreamLink = Link<StreamEngine>;
 

@@ -1,18 +1,18 @@
-import { countWhile } from '../../base/collections/search.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { ClosedError } from '../../base/core/errors.js';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.js';
-import { checkClock } from '../../base/core/system.js';
-import { memoryStore } from '../coordination/memory-engine.js';
-import type { CoordinationStore } from '../coordination/store.js';
-import { LINK_KEYS } from '../engine-client/link.js';
-import { RecentRecordIds } from './embedded/tables.js';
-import * as Engine from './engine.js';
-import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from './errors.js';
-import { CUSTOM_ID_WINDOW_MS, customIdDigest, customIdWindowMs } from './given-ids.js';
-import { storeGroups } from './groups/store-groups.js';
-import { canCreateStream, tooManyStreams } from './stream-count.js';
-import { Streams, type StreamsOptions } from './streams.js';
+import { countWhile } from '../../base/collections/search.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { ClosedError } from '../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.ts';
+import { checkClock } from '../../base/core/system.ts';
+import { memoryStore } from '../coordination/memory-engine.ts';
+import type { CoordinationStore } from '../coordination/store.ts';
+import { LINK_KEYS } from '../engine-client/link.ts';
+import { RecentRecordIds } from './embedded/tables.ts';
+import * as Engine from './engine.ts';
+import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from './errors.ts';
+import { CUSTOM_ID_WINDOW_MS, customIdDigest, customIdWindowMs } from './given-ids.ts';
+import { storeGroups } from './groups/store-groups.ts';
+import { canCreateStream, tooManyStreams } from './stream-count.ts';
+import { Streams, type StreamsOptions } from './streams.ts';
 
 /**
  * Creates in-memory streams for tests. With a `VirtualClock` as `clock`, retries and retention take no time.

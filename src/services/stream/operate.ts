@@ -1,13 +1,13 @@
 /** Administrative helpers that summarize streams and look up streams and groups by name. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkNumber } from '../../base/core/options.js';
-import { nullOnError } from '../../io/client/errors.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { countInBatches, unknownNameError } from '../engine-client/operate.js';
-import { countBetween } from './count.js';
-import { MAX_RECORDS, type StoredRecord, type StreamEngine, type StreamInfo } from './engine.js';
-import { decodeDeadLetter, decodedOrText, toDeadLetter, type DeadLetter } from './groups/dead-letters.js';
-import { stackOfStuck } from './groups/failure-tracker.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkNumber } from '../../base/core/options.ts';
+import { nullOnError } from '../../io/client/errors.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { countInBatches, unknownNameError } from '../engine-client/operate.ts';
+import { countBetween } from './count.ts';
+import { MAX_RECORDS, type StoredRecord, type StreamEngine, type StreamInfo } from './engine.ts';
+import { decodeDeadLetter, decodedOrText, toDeadLetter, type DeadLetter } from './groups/dead-letters.ts';
+import { stackOfStuck } from './groups/failure-tracker.ts';
 import {
   checkGroupName,
   deadLetterStreamName,
@@ -17,10 +17,10 @@ import {
   type Group,
   type GroupStatus,
   type StuckRecord,
-} from './groups/group.js';
-import type { Content } from './record.js';
-import type { Stream, StreamStatus } from './stream.js';
-import type { Streams } from './streams.js';
+} from './groups/group.ts';
+import type { Content } from './record.ts';
+import type { Stream, StreamStatus } from './stream.ts';
+import type { Streams } from './streams.ts';
 
 /** A stream's settings and size, with the status of its consumer groups. */
 export interface StreamCounts extends StreamInfo, Pick<StreamStatus, 'bounds'> {

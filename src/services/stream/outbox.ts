@@ -1,7 +1,7 @@
-import type { SendMessage } from '../transaction/messages/outbox.js';
-import { asAdapter } from '../transaction/messages/target.js';
-import { partsOf } from './events/checks.js';
-import type { Stream } from './stream.js';
+import type { SendMessage } from '../transaction/messages/outbox.ts';
+import { asAdapter } from '../transaction/messages/target.ts';
+import { partsOf } from './events/checks.ts';
+import type { Stream } from './stream.ts';
 
 /**
  * Lets an outbox feed a stream: `outbox.relay(toStream(stream))`. Each message becomes a record with its id, its key,

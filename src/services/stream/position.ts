@@ -1,5 +1,5 @@
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import type { StreamInfo } from './engine.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import type { StreamInfo } from './engine.ts';
 
 /**
  * A position in a stream, as a string that you can store or send. It holds the stream's identity, and the next offset

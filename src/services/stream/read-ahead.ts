@@ -1,6 +1,6 @@
-import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
-import { MAX_RECORDS, type RecordPage, type StreamInfo } from './engine.js';
-import type { Log } from './log.js';
+import { unlessAborted, withAnySignal } from '../../base/waiting/index.ts';
+import { MAX_RECORDS, type RecordPage, type StreamInfo } from './engine.ts';
+import type { Log } from './log.ts';
 
 /** The maximum number of prefetched pages per partition of a reader. */
 const DEPTH = 2;

@@ -1,14 +1,14 @@
-import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import type { LogOptions } from '../../base/core/report.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import type { DriverQuery } from '../../io/sql/query.js';
-import { Cursor, type PartitionPage } from './cursor.js';
-import type { InTransaction, StoredRecord, StreamInfo } from './engine.js';
-import { checkFrom, notVersioned, requireVersioned, type From, type Log, type OpenedStream } from './log.js';
-import { foreignPosition, positionPrefix, type Offsets } from './position.js';
-import { ReadAhead } from './read-ahead.js';
-import { checkRounding, parseRecord, toRecord, type Decoding, type StreamRecord } from './record.js';
-import { TruncationCheck } from './truncation-check.js';
+import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import type { LogOptions } from '../../base/core/report.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { DriverQuery } from '../../io/sql/query.ts';
+import { Cursor, type PartitionPage } from './cursor.ts';
+import type { InTransaction, StoredRecord, StreamInfo } from './engine.ts';
+import { checkFrom, notVersioned, requireVersioned, type From, type Log, type OpenedStream } from './log.ts';
+import { foreignPosition, positionPrefix, type Offsets } from './position.ts';
+import { ReadAhead } from './read-ahead.ts';
+import { checkRounding, parseRecord, toRecord, type Decoding, type StreamRecord } from './record.ts';
+import { TruncationCheck } from './truncation-check.ts';
 
 /** Options of `read` and `readBatches`. */
 export interface ReadOptions extends CallOptions {

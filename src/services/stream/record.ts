@@ -1,15 +1,15 @@
-import { isWellFormed } from '../../base/codec/utf8.js';
-import { isBytes } from '../../base/core/bytes.js';
-import { InvalidOptionError, MalformedError, QuorateError } from '../../base/core/errors.js';
-import type { JsonTarget } from '../../base/core/json-loss.js';
-import { checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
-import type { WarnOnce } from '../../base/core/report.js';
-import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
-import { JSON_TOKENS } from '../../traffic/rpc/json.js';
-import { checkLabel, encode } from '../engine-client/strings.js';
-import { JSON_NULL, textOfData, withoutOriginals } from './bytes.js';
-import { recordBytes, type NewRecord, type StoredRecord } from './engine.js';
-import type { Position } from './position.js';
+import { isWellFormed } from '../../base/codec/utf8.ts';
+import { isBytes } from '../../base/core/bytes.ts';
+import { InvalidOptionError, MalformedError, QuorateError } from '../../base/core/errors.ts';
+import type { JsonTarget } from '../../base/core/json-loss.ts';
+import { checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.ts';
+import type { WarnOnce } from '../../base/core/report.ts';
+import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.ts';
+import { JSON_TOKENS } from '../../traffic/rpc/json.ts';
+import { checkLabel, encode } from '../engine-client/strings.ts';
+import { JSON_NULL, textOfData, withoutOriginals } from './bytes.ts';
+import { recordBytes, type NewRecord, type StoredRecord } from './engine.ts';
+import type { Position } from './position.ts';
 
 /** A record to append. */
 export interface RecordDraft<Data = unknown> {

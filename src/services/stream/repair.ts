@@ -3,14 +3,14 @@
  * consumers can run the handler and move the position, so these functions send them a request, and wait briefly for
  * its effect.
  */
-import { QuorateError } from '../../base/core/errors.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { MAX_RECORDS, type GroupRequest, type StoredRecord } from './engine.js';
-import { causeOfCopy, decodeDeadLetter } from './groups/dead-letters.js';
-import { findDeadRange, pollUntilFound, type StuckRecord } from './groups/group.js';
-import type { Log } from './log.js';
-import { scanDeadLetters } from './operate.js';
-import type { Stream } from './stream.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { MAX_RECORDS, type GroupRequest, type StoredRecord } from './engine.ts';
+import { causeOfCopy, decodeDeadLetter } from './groups/dead-letters.ts';
+import { findDeadRange, pollUntilFound, type StuckRecord } from './groups/group.ts';
+import type { Log } from './log.ts';
+import { scanDeadLetters } from './operate.ts';
+import type { Stream } from './stream.ts';
 
 /** How long to wait for consumers to act, in milliseconds. The request stays valid afterwards. */
 const WAIT_MS = 5000;

@@ -1,6 +1,6 @@
-import type { QuorateError } from '../../base/core/errors.js';
-import { MAX_STREAMS, type StreamDefinition } from './engine.js';
-import { streamFull } from './errors.js';
+import type { QuorateError } from '../../base/core/errors.ts';
+import { MAX_STREAMS, type StreamDefinition } from './engine.ts';
+import { streamFull } from './errors.ts';
 
 /** The name suffix of dead-letter streams. They have a separate quota, so that users' streams cannot exhaust it. */
 export const DEAD_SUFFIX = '.dead';

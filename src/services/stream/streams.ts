@@ -1,24 +1,24 @@
-import { evictOldest } from '../../base/collections/evict.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import type { JsonTarget } from '../../base/core/json-loss.js';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { evictOldest } from '../../base/collections/evict.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import type { JsonTarget } from '../../base/core/json-loss.ts';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import {
   checkSchema,
   type SchemaInput,
   type SchemaOutput,
   type StandardSchema,
-} from '../../base/core/standard-schema.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import { signalOf } from '../coordination/waits.js';
-import { Link, LINK_KEYS, type LinkOptions } from '../engine-client/link.js';
-import { checkName } from '../engine-client/strings.js';
-import { Appender } from './appender.js';
-import { BYTES_FORMAT } from './bytes-format.js';
-import { MAX_PARTITIONS, MAX_STREAMS, type StreamEngine, type StreamInfo } from './engine.js';
-import { deadLetterStreamName } from './groups/group.js';
-import { Log, type StreamLink, type RequestedSettings } from './log.js';
-import { createJsonFormat, type Format } from './record.js';
-import { Stream } from './stream.js';
+} from '../../base/core/standard-schema.ts';
+import type { CallOptions } from '../../io/requests/call-options.ts';
+import { signalOf } from '../coordination/waits.ts';
+import { Link, LINK_KEYS, type LinkOptions } from '../engine-client/link.ts';
+import { checkName } from '../engine-client/strings.ts';
+import { Appender } from './appender.ts';
+import { BYTES_FORMAT } from './bytes-format.ts';
+import { MAX_PARTITIONS, MAX_STREAMS, type StreamEngine, type StreamInfo } from './engine.ts';
+import { deadLetterStreamName } from './groups/group.ts';
+import { Log, type StreamLink, type RequestedSettings } from './log.ts';
+import { createJsonFormat, type Format } from './record.ts';
+import { Stream } from './stream.ts';
 
 /** Options of {@link Streams}. Consumers report to `onError` and `log` unless they have their own. */
 export type StreamsOptions = LinkOptions;

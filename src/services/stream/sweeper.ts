@@ -1,9 +1,9 @@
-import { isQuorateError } from '../../base/core/errors.js';
-import { linkAbort, sleepInBackground, retryForever, WakeablePause } from '../../base/waiting/index.js';
-import { outsideTrace } from '../../io/requests/traced.js';
-import { BACK_OFF } from '../engine-client/link.js';
-import type { StreamInfo } from './engine.js';
-import type { Log } from './log.js';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { linkAbort, sleepInBackground, retryForever, WakeablePause } from '../../base/waiting/index.ts';
+import { outsideTrace } from '../../io/requests/traced.ts';
+import { BACK_OFF } from '../engine-client/link.ts';
+import type { StreamInfo } from './engine.ts';
+import type { Log } from './log.ts';
 
 /** The fraction by which a stream may exceed a retention limit before it is swept. */
 const SLACK = 1 / 16;

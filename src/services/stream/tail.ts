@@ -1,9 +1,9 @@
-import type { Cancel } from '../../base/core/clock.js';
-import { linkAbort, WakeablePause } from '../../base/waiting/index.js';
-import { outsideTrace } from '../../io/requests/traced.js';
-import type { StreamInfo } from './engine.js';
-import type { StreamLink } from './log.js';
-import type { Offsets } from './position.js';
+import type { Cancel } from '../../base/core/clock.ts';
+import { linkAbort, WakeablePause } from '../../base/waiting/index.ts';
+import { outsideTrace } from '../../io/requests/traced.ts';
+import type { StreamInfo } from './engine.ts';
+import type { StreamLink } from './log.ts';
+import type { Offsets } from './position.ts';
 
 /** A reader that waits for records. */
 export interface Follower {

@@ -1,6 +1,6 @@
-import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
-import type { NewRecord } from './engine.js';
-import type { StreamRecord } from './record.js';
+import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.ts';
+import type { NewRecord } from './engine.ts';
+import type { StreamRecord } from './record.ts';
 
 /**
  * The event of the tracing channel `quorate:stream-append`. It covers the records of one call, and ends when they are

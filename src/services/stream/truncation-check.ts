@@ -1,10 +1,10 @@
 /** Detects that a server has lost records that a reader already saw, as after a failover or a restore. */
-import { crc32 } from '../../base/core/crc32.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import { encoder } from '../../base/core/utf8.js';
-import type { RecordPage, StoredRecord, StreamEngine, StreamInfo } from './engine.js';
-import { beyondEndError } from './log.js';
-import { foreignPosition, toPosition } from './position.js';
+import { crc32 } from '../../base/core/crc32.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { encoder } from '../../base/core/utf8.ts';
+import type { RecordPage, StoredRecord, StreamEngine, StreamInfo } from './engine.ts';
+import { beyondEndError } from './log.ts';
+import { foreignPosition, toPosition } from './position.ts';
 
 /** Reads the partition from an offset. */
 type ReadPage = (from: number) => Promise<RecordPage>;

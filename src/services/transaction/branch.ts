@@ -3,9 +3,9 @@
  * exchange facts that the public interface does not expose. They are keyed by object identity, so a user's copy of a
  * branch is treated as a custom branch unless noted otherwise.
  */
-import { sharedWeakMap, sharedWeakSet } from '../../base/core/copies.js';
-import type { Query } from '../../io/sql/query.js';
-import type { BranchFence } from './fence.js';
+import { sharedWeakMap, sharedWeakSet } from '../../base/core/copies.ts';
+import type { Query } from '../../io/sql/query.ts';
+import type { BranchFence } from './fence.ts';
 
 /**
  * Identifies a branch of a transaction. Pass `transaction` and `branch` to the service that you call: with a

@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { BEGIN, isFailure } from './records.js';
-import type { TransactionHistory, TransactionState } from './store/store.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { BEGIN, isFailure } from './records.ts';
+import type { TransactionHistory, TransactionState } from './store/store.ts';
 
 /**
  * Where the coordinator keeps its decisions, such as its `TransactionStore`. If you wrap that store, return the whole

@@ -3,16 +3,16 @@
  * first inserts the row of the operation that it undoes, which blocks that operation. The `inserted_by` column tells
  * the two cases apart.
  */
-import { sharedSymbol } from '../../base/core/copies.js';
-import { InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
-import { encodeJson } from '../../base/core/json-loss.js';
-import { reasonOf } from '../../base/core/reason.js';
-import type { Database } from '../../io/sql/database.js';
-import { classifySqlError } from '../../io/sql/errors.js';
-import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.js';
-import { statement, type Statement } from '../../io/sql/statement.js';
-import { checkName, inAppSchema, SqlTable, readTableOption } from '../../io/sql/table.js';
-import { stringifyValue, valueOf, type StoredValue } from './stored-value.js';
+import { sharedSymbol } from '../../base/core/copies.ts';
+import { InvalidOptionError, isQuorateError } from '../../base/core/errors.ts';
+import { encodeJson } from '../../base/core/json-loss.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import type { Database } from '../../io/sql/database.ts';
+import { classifySqlError } from '../../io/sql/errors.ts';
+import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.ts';
+import { statement, type Statement } from '../../io/sql/statement.ts';
+import { checkName, inAppSchema, SqlTable, readTableOption } from '../../io/sql/table.ts';
+import { stringifyValue, valueOf, type StoredValue } from './stored-value.ts';
 
 /**
  * Identifies an operation of a branch, which the fence lets happen at most once. Each name has at most 128 characters.

@@ -3,13 +3,13 @@
  * transaction. The fence table has a row for each operation of a branch, and so shows how a branch ended after its
  * transaction is gone.
  */
-import { QuorateError } from '../../base/core/errors.js';
-import { asOneCall } from '../../base/core/outcome.js';
-import { backOffMs, sleep } from '../../base/waiting/index.js';
-import { classifySqlError, isLockTimeout } from '../../io/sql/errors.js';
-import type { Query } from '../../io/sql/query.js';
-import type { BranchContext } from './branch.js';
-import type { BranchFence, FencedOperation, FenceVerdict } from './fence.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { asOneCall } from '../../base/core/outcome.ts';
+import { backOffMs, sleep } from '../../base/waiting/index.ts';
+import { classifySqlError, isLockTimeout } from '../../io/sql/errors.ts';
+import type { Query } from '../../io/sql/query.ts';
+import type { BranchContext } from './branch.ts';
+import type { BranchFence, FencedOperation, FenceVerdict } from './fence.ts';
 
 /** The transaction id and branch name that identify a branch. */
 export type BranchNames = Pick<BranchContext, 'transaction' | 'branch'>;

@@ -1,5 +1,5 @@
-import { isDate } from '../../base/core/date.js';
-import { dateAt } from '../../base/core/system.js';
+import { isDate } from '../../base/core/date.ts';
+import { dateAt } from '../../base/core/system.ts';
 
 /** The keys that lead from a value to one of its parts. */
 type Path = readonly string[];

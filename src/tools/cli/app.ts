@@ -1,24 +1,24 @@
 /** The parts of an app that a CLI command can open. The command names the app by a URL, in `QUORATE_URL` or `--to`. */
-import { qualifierIn } from '../../io/sql/locate.js';
-import type { Query } from '../../io/sql/query.js';
-import type { AppEngine } from '../../services/app/app.js';
-import { sagasUnsupportedError } from '../../services/app/create-app.js';
-import { GROUP } from '../../services/app/embedded/state.js';
-import { openPool } from '../../services/app/node/databases.js';
-import { findSchema, parseTableNaming } from '../../services/app/node/layout.js';
-import { connectAppMembers } from '../../services/app/node/member.js';
-import { openEngine } from '../../services/app/node/open.js';
+import { qualifierIn } from '../../io/sql/locate.ts';
+import type { Query } from '../../io/sql/query.ts';
+import type { AppEngine } from '../../services/app/app.ts';
+import { sagasUnsupportedError } from '../../services/app/create-app.ts';
+import { GROUP } from '../../services/app/embedded/state.ts';
+import { openPool } from '../../services/app/node/databases.ts';
+import { findSchema, parseTableNaming } from '../../services/app/node/layout.ts';
+import { connectAppMembers } from '../../services/app/node/member.ts';
+import { openEngine } from '../../services/app/node/open.ts';
 import {
   readAppUrl,
   appTableNames,
   type ClusterLocation,
   type ServerLocation,
-} from '../../services/app/node/location.js';
-import type { ConnectStoreOptions } from '../../services/coordination/node/member.js';
-import { usageError } from './shell.js';
-import type { AppUrl, StoreChoice } from './store/choice.js';
-import { findGroup } from './store/groups.js';
-import { CLI_POOL_SETTINGS, COMMAND_TIMEOUT, requireTable } from './transactions/load.js';
+} from '../../services/app/node/location.ts';
+import type { ConnectStoreOptions } from '../../services/coordination/node/member.ts';
+import { usageError } from './shell.ts';
+import type { AppUrl, StoreChoice } from './store/choice.ts';
+import { findGroup } from './store/groups.ts';
+import { CLI_POOL_SETTINGS, COMMAND_TIMEOUT, requireTable } from './transactions/load.ts';
 
 type PartName = 'store' | 'jobs' | 'streams' | 'transactions';
 

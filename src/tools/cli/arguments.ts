@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
-import { parseJournalKeys, KEY_OPTIONS, type JournalKeys } from './journal-keys.js';
-import { parseNumberOption, parseOptions, quoteArg, usageError } from './shell.js';
-import { readAppUrl, type AppUrl } from './store/choice.js';
+import { parseJournalKeys, KEY_OPTIONS, type JournalKeys } from './journal-keys.ts';
+import { parseNumberOption, parseOptions, quoteArg, usageError } from './shell.ts';
+import { readAppUrl, type AppUrl } from './store/choice.ts';
 
 /** A parsed `help`, `--version` or `journal` command. */
 export type Command =

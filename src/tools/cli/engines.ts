@@ -1,12 +1,12 @@
 /** Selects and opens the engine for the `quorate jobs` and `quorate stream` commands. */
-import type { EngineTlsOptions } from '../../io/client/tls.js';
-import type { Database } from '../../io/sql/database.js';
-import { driverUrl, readStoreUrl } from '../../services/app/node/url.js';
-import type { ConnectStoreOptions } from '../../services/coordination/node/member.js';
-import { usageError, type parseOptions } from './shell.js';
-import { readAppUrl, STORE_OPTIONS, resolveStoreChoice, warnOfIgnoredUrl, type StoreChoice } from './store/choice.js';
-import { resolveConnection, definedOnly } from './store/connect.js';
-import { COMMAND_TIMEOUT, openDatabase, requireTable, findSchemaWithTable } from './transactions/load.js';
+import type { EngineTlsOptions } from '../../io/client/tls.ts';
+import type { Database } from '../../io/sql/database.ts';
+import { driverUrl, readStoreUrl } from '../../services/app/node/url.ts';
+import type { ConnectStoreOptions } from '../../services/coordination/node/member.ts';
+import { usageError, type parseOptions } from './shell.ts';
+import { readAppUrl, STORE_OPTIONS, resolveStoreChoice, warnOfIgnoredUrl, type StoreChoice } from './store/choice.ts';
+import { resolveConnection, definedOnly } from './store/connect.ts';
+import { COMMAND_TIMEOUT, openDatabase, requireTable, findSchemaWithTable } from './transactions/load.ts';
 
 /** The command-line options that select a job or stream engine. */
 export const ENGINE_OPTIONS = { ...STORE_OPTIONS, database: { type: 'string' }, prefix: { type: 'string' } } as const;

@@ -2,16 +2,16 @@
  * Builds the instructions that `quorate journal` prints after a backup or a restore, with commands that are ready to
  * paste.
  */
-import type { Journal } from '../../base/core/journal.js';
-import type { Member } from '../../io/driver/members.js';
-import { openJournalBackup } from '../../io/storage/file/backup.js';
-import type { JournalReport } from '../../io/storage/file/inspect.js';
-import type { SeededGroup } from '../../replication/consensus/leader-log/new-cluster.js';
-import { decodeRecord, snapshotHeader } from '../../replication/consensus/leader-log/record-codec.js';
-import { GROUP as APP } from '../../services/app/embedded/state.js';
-import { GROUP } from '../../services/coordination/embedded/replica.js';
-import type { RestoreCommand } from './arguments.js';
-import { escapeControls } from './terminal.js';
+import type { Journal } from '../../base/core/journal.ts';
+import type { Member } from '../../io/driver/members.ts';
+import { openJournalBackup } from '../../io/storage/file/backup.ts';
+import type { JournalReport } from '../../io/storage/file/inspect.ts';
+import type { SeededGroup } from '../../replication/consensus/leader-log/new-cluster.ts';
+import { decodeRecord, snapshotHeader } from '../../replication/consensus/leader-log/record-codec.ts';
+import { GROUP as APP } from '../../services/app/embedded/state.ts';
+import { GROUP } from '../../services/coordination/embedded/replica.ts';
+import type { RestoreCommand } from './arguments.ts';
+import { escapeControls } from './terminal.ts';
 
 const ADDRESS_PLACEHOLDER = 'HOST:PORT';
 

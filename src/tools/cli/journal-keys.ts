@@ -1,6 +1,6 @@
-import { readKeyFile } from '../../io/storage/encrypted/key-file.js';
-import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.js';
-import { usageError } from './shell.js';
+import { readKeyFile } from '../../io/storage/encrypted/key-file.ts';
+import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.ts';
+import { usageError } from './shell.ts';
 
 /** The options of commands that read journals which may be encrypted. */
 export const KEY_OPTIONS = { 'key-file': { type: 'string' }, 'accept-plain': { type: 'boolean' } } as const;

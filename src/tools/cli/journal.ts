@@ -1,31 +1,31 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
-import { checkNodeId } from '../../base/core/node-id.js';
-import { decryptReplay } from '../../io/storage/encrypted/decrypt.js';
-import { EncryptedJournal } from '../../io/storage/encrypted/encrypted-journal.js';
-import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.js';
+import { InvalidOptionError, isQuorateError } from '../../base/core/errors.ts';
+import { checkNodeId } from '../../base/core/node-id.ts';
+import { decryptReplay } from '../../io/storage/encrypted/decrypt.ts';
+import { EncryptedJournal } from '../../io/storage/encrypted/encrypted-journal.ts';
+import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.ts';
 import {
   backupFileJournal,
   backUpTruncated,
   copyAttachedFiles,
   openJournalBackup,
   type JournalBackup,
-} from '../../io/storage/file/backup.js';
-import { inspectFileJournal, type JournalReport } from '../../io/storage/file/inspect.js';
-import { syncParent, type FileLayer } from '../../io/storage/file/file-layer.js';
-import { nodeFileLayer } from '../../io/storage/file/node-file-layer.js';
-import { openFileJournal } from '../../io/storage/file/open.js';
-import { backUpRegularly } from '../../io/storage/file/regular-backups.js';
-import { copyFailure } from '../../io/storage/file/system-failure.js';
-import { checkSeed, seedNewCluster, type SeededGroup } from '../../replication/consensus/leader-log/new-cluster.js';
-import { readMembers } from './app.js';
-import { restoreWarnings, type Command, type RestoreCommand } from './arguments.js';
-import { readJournalKeys } from './journal-keys.js';
-import { afterBackupText, afterRestoreText } from './journal-instructions.js';
-import { shutdownSignal, type Streams } from './shell.js';
-import { escapeControls } from './terminal.js';
-import { reportText, restoreText, UNVERIFIED } from './text.js';
+} from '../../io/storage/file/backup.ts';
+import { inspectFileJournal, type JournalReport } from '../../io/storage/file/inspect.ts';
+import { syncParent, type FileLayer } from '../../io/storage/file/file-layer.ts';
+import { nodeFileLayer } from '../../io/storage/file/node-file-layer.ts';
+import { openFileJournal } from '../../io/storage/file/open.ts';
+import { backUpRegularly } from '../../io/storage/file/regular-backups.ts';
+import { copyFailure } from '../../io/storage/file/system-failure.ts';
+import { checkSeed, seedNewCluster, type SeededGroup } from '../../replication/consensus/leader-log/new-cluster.ts';
+import { readMembers } from './app.ts';
+import { restoreWarnings, type Command, type RestoreCommand } from './arguments.ts';
+import { readJournalKeys } from './journal-keys.ts';
+import { afterBackupText, afterRestoreText } from './journal-instructions.ts';
+import { shutdownSignal, type Streams } from './shell.ts';
+import { escapeControls } from './terminal.ts';
+import { reportText, restoreText, UNVERIFIED } from './text.ts';
 
 /** Prints a command's result as JSON or as text. */
 type Print = (data: object, text: string) => void;

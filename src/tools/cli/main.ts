@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { runCommand } from './run.js';
+import { runCommand } from './run.ts';
 
 // Aborts when standard output fails. Output errors never end the process, because a cluster member or an agent must
 // keep running after the reader of its log has exited.

@@ -1,4 +1,4 @@
-import type { Streams } from './shell.js';
+import type { Streams } from './shell.ts';
 
 /** Matches control characters, line separators and bidirectional text controls. */
 const CONTROL = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;

@@ -1,8 +1,8 @@
 /** Text output of the CLI: journal reports, and helpers for tables. */
-import type { JournalGroupReport, JournalReport } from '../../io/storage/file/inspect.js';
-import type { SeededGroup } from '../../replication/consensus/leader-log/new-cluster.js';
-import type { RestoreCommand } from './arguments.js';
-import { escapeControls } from './terminal.js';
+import type { JournalGroupReport, JournalReport } from '../../io/storage/file/inspect.ts';
+import type { SeededGroup } from '../../replication/consensus/leader-log/new-cluster.ts';
+import type { RestoreCommand } from './arguments.ts';
+import { escapeControls } from './terminal.ts';
 
 /** The caveat that is appended to a report when a journal's stream records could not be checked. */
 export const UNVERIFIED = 'but the records of streams are not verified, since no manifest lists their files';

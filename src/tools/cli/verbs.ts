@@ -1,4 +1,4 @@
-import { quoteArg, usageError } from './shell.js';
+import { quoteArg, usageError } from './shell.ts';
 
 /** The subcommands (verbs) of a command such as `jobs`. */
 export interface Grammar<Verb extends string> {

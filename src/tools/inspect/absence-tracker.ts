@@ -1,12 +1,12 @@
 /** Detects when cluster members become unavailable ("away") and when they return, for the status page. */
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { tryOrUndefined } from '../../base/core/callback-results.js';
-import type { Transport } from '../../base/core/transport.js';
-import type { MemberProblem } from '../../replication/log/problems.js';
-import type { ReplicatedLogStatus } from '../../replication/log/replicated-log.js';
-import { isDetached, isBlockingProblem } from './cluster.js';
-import type { PartEvent } from './part.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import type { MemberProblem } from '../../replication/log/problems.ts';
+import type { ReplicatedLogStatus } from '../../replication/log/replicated-log.ts';
+import { isDetached, isBlockingProblem } from './cluster.ts';
+import type { PartEvent } from './part.ts';
 
 /**
  * The poll interval, and how long a member must be away before an event is emitted. Elections cause shorter absences.

@@ -3,24 +3,24 @@
  * cluster members for an overview. A part is an inspected component, such as a store or a job queue; a part of kind
  * `log` is a member of a replicated log.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { tryOrUndefined } from '../../base/core/callback-results.js';
-import { isDefiniteRefusal } from '../../base/core/outcome.js';
-import { withTimeout } from '../../base/waiting/index.js';
-import type { Tokens } from '../../traffic/http/tokens.js';
-import { buildClusterView, type ClusterView } from './cluster.js';
-import type { CommandRecord, Commands } from './commands.js';
-import { readEvents, SHARED_EVENTS, type EventLog, type MemberEvent } from './events.js';
-import { readLogStatus } from './log-status.js';
-import type { ShownPayloads } from './options.js';
-import { toErrorFields, type NamedPart } from './parts.js';
-import type { PartCommand } from './part.js';
-import type { PeerAnswer, PeerRequest, Peers } from './peers.js';
-import { toJson, type Json } from './to-json.js';
-import { ViewReader, type ViewRequest } from './views/view.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
+import { isDefiniteRefusal } from '../../base/core/outcome.ts';
+import { withTimeout } from '../../base/waiting/index.ts';
+import type { Tokens } from '../../traffic/http/tokens.ts';
+import { buildClusterView, type ClusterView } from './cluster.ts';
+import type { CommandRecord, Commands } from './commands.ts';
+import { readEvents, SHARED_EVENTS, type EventLog, type MemberEvent } from './events.ts';
+import { readLogStatus } from './log-status.ts';
+import type { ShownPayloads } from './options.ts';
+import { toErrorFields, type NamedPart } from './parts.ts';
+import type { PartCommand } from './part.ts';
+import type { PeerAnswer, PeerRequest, Peers } from './peers.ts';
+import { toJson, type Json } from './to-json.ts';
+import { ViewReader, type ViewRequest } from './views/view.ts';
 
 /** The dependencies of the {@link Api}. */
 export interface ApiDependencies {

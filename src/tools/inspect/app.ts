@@ -1,16 +1,16 @@
 /** Lets `inspect` accept a whole app, by expanding it into the components ("parts") that the status page shows. */
-import { pickOptions } from '../../base/core/options.js';
-import type { App } from '../../services/app/app.js';
-import { partsOf, type AppParts } from '../../services/app/create-app.js';
-import type { CoordinationStore } from '../../services/coordination/store.js';
-import { TransactionOperator } from '../../services/transaction/coordinator/operator.js';
-import type { TransactionStore } from '../../services/transaction/store/store.js';
-import { appMetrics } from '../metrics/collectors/app.js';
-import { Metrics } from '../metrics/metrics.js';
-import { coordinationPart } from './kinds/coordination.js';
-import type { InspectOptions } from './options.js';
-import type { Part } from './part.js';
-import type { PartsOrEngines } from './parts.js';
+import { pickOptions } from '../../base/core/options.ts';
+import type { App } from '../../services/app/app.ts';
+import { partsOf, type AppParts } from '../../services/app/create-app.ts';
+import type { CoordinationStore } from '../../services/coordination/store.ts';
+import { TransactionOperator } from '../../services/transaction/coordinator/operator.ts';
+import type { TransactionStore } from '../../services/transaction/store/store.ts';
+import { appMetrics } from '../metrics/collectors/app.ts';
+import { Metrics } from '../metrics/metrics.ts';
+import { coordinationPart } from './kinds/coordination.ts';
+import type { InspectOptions } from './options.ts';
+import type { Part } from './part.ts';
+import type { PartsOrEngines } from './parts.ts';
 
 /** An app from `quorate/app`, or parts by name. The parts may include apps, and stores on any engine. */
 export type Inspected =

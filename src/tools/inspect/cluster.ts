@@ -3,16 +3,16 @@
  * (healthy), `behind` or `away` (unavailable), and the cluster gets a verdict: a severity level and a one-sentence
  * summary.
  */
-import type { NodeId } from '../../base/core/node-id.js';
-import { tryOrUndefined } from '../../base/core/callback-results.js';
-import { resilience } from '../../base/quorum/analysis/availability.js';
-import { isQuorum } from '../../base/quorum/decide.js';
-import { isSystem, makeSystem, type QuorumSystem } from '../../base/quorum/system.js';
-import type { MemberProblem } from '../../replication/log/problems.js';
-import { describeCapacity, NEARLY_FULL, type Capacity } from '../../replication/state/capacity.js';
-import type { MemberEvent } from './events.js';
-import type { Verdict } from './part.js';
-import type { Json } from './to-json.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
+import { resilience } from '../../base/quorum/analysis/availability.ts';
+import { isQuorum } from '../../base/quorum/decide.ts';
+import { isSystem, makeSystem, type QuorumSystem } from '../../base/quorum/system.ts';
+import type { MemberProblem } from '../../replication/log/problems.ts';
+import { describeCapacity, NEARLY_FULL, type Capacity } from '../../replication/state/capacity.ts';
+import type { MemberEvent } from './events.ts';
+import type { Verdict } from './part.ts';
+import type { Json } from './to-json.ts';
 
 /** The health of one member of a cluster. */
 export interface MemberView {

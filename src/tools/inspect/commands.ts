@@ -1,16 +1,16 @@
-import type { Clock } from '../../base/core/clock.js';
+import type { Clock } from '../../base/core/clock.ts';
 import {
   describeValue,
   InvalidOptionError,
   isQuorateError,
   OverloadedError,
   QuorateError,
-} from '../../base/core/errors.js';
-import { isPlain } from '../../base/core/is-plain.js';
-import type { EventLog } from './events.js';
-import { toErrorFields, type NamedPart } from './parts.js';
-import type { CommandArguments, PartArgument, PartCommand } from './part.js';
-import { toJson, type Json } from './to-json.js';
+} from '../../base/core/errors.ts';
+import { isPlain } from '../../base/core/is-plain.ts';
+import type { EventLog } from './events.ts';
+import { toErrorFields, type NamedPart } from './parts.ts';
+import type { CommandArguments, PartArgument, PartCommand } from './part.ts';
+import { toJson, type Json } from './to-json.ts';
 
 /** The audit record of a command, whatever its outcome. */
 export interface CommandRecord {

@@ -1,8 +1,8 @@
-import type { Clock } from '../../base/core/clock.js';
-import { tryOrUndefined } from '../../base/core/callback-results.js';
-import { encoder } from '../../base/core/utf8.js';
-import { onAbort } from '../../base/waiting/index.js';
-import type { EventLog, InspectedEvent } from './events.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
+import { encoder } from '../../base/core/utf8.ts';
+import { onAbort } from '../../base/waiting/index.ts';
+import type { EventLog, InspectedEvent } from './events.ts';
 
 /** The limit on open streams. Each holds a connection, and only a few operators watch at a time. */
 export const MAX_STREAMS = 32;

@@ -1,7 +1,7 @@
 /** The event log of the status page, which collects events from each inspected component ("part"). */
-import type { Clock } from '../../base/core/clock.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { PartEvent } from './part.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { PartEvent } from './part.ts';
 
 /** A {@link PartEvent} with where and when it happened. */
 export interface InspectedEvent extends PartEvent {

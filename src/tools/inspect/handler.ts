@@ -1,15 +1,15 @@
-import { readBody } from '../../base/core/body.js';
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { decoder } from '../../base/core/utf8.js';
-import { checkSite, hostOf } from '../../traffic/http/cross-site.js';
-import type { Api } from './api.js';
-import type { EventStreams } from './event-streams.js';
-import type { EventLog } from './events.js';
-import type { InspectSettings } from './options.js';
-import { pageFile } from './page/files.js';
-import { toErrorFields } from './parts.js';
-import type { CheckResult, Probe, Probes } from './probes.js';
+import { readBody } from '../../base/core/body.ts';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { decoder } from '../../base/core/utf8.ts';
+import { checkSite, hostOf } from '../../traffic/http/cross-site.ts';
+import type { Api } from './api.ts';
+import type { EventStreams } from './event-streams.ts';
+import type { EventLog } from './events.ts';
+import type { InspectSettings } from './options.ts';
+import { pageFile } from './page/files.ts';
+import { toErrorFields } from './parts.ts';
+import type { CheckResult, Probe, Probes } from './probes.ts';
 
 /** The dependencies of the {@link Handler}. */
 export interface HandlerDependencies {

@@ -1,18 +1,18 @@
-import { callListeners } from '../../base/core/call-listener.js';
-import { reporter } from '../../base/core/report.js';
-import type { Transport } from '../../base/core/transport.js';
-import { Lifetime } from '../../base/waiting/lifetime.js';
-import { Api } from './api.js';
-import { createAppMetrics, expandApps, type Inspected } from './app.js';
-import { Commands } from './commands.js';
-import { EventStreams } from './event-streams.js';
-import { EventLog } from './events.js';
-import { Handler } from './handler.js';
-import { hasMethods } from './kinds/kind.js';
-import { checkInspectOptions, type InspectOptions } from './options.js';
-import { openParts, type NamedPart, type Parts, type PartsOrEngines } from './parts.js';
-import { Peers } from './peers.js';
-import { Probes } from './probes.js';
+import { callListeners } from '../../base/core/call-listener.ts';
+import { reporter } from '../../base/core/report.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { Lifetime } from '../../base/waiting/lifetime.ts';
+import { Api } from './api.ts';
+import { createAppMetrics, expandApps, type Inspected } from './app.ts';
+import { Commands } from './commands.ts';
+import { EventStreams } from './event-streams.ts';
+import { EventLog } from './events.ts';
+import { Handler } from './handler.ts';
+import { hasMethods } from './kinds/kind.ts';
+import { checkInspectOptions, type InspectOptions } from './options.ts';
+import { openParts, type NamedPart, type Parts, type PartsOrEngines } from './parts.ts';
+import { Peers } from './peers.ts';
+import { Probes } from './probes.ts';
 
 /** The request handler that serves the status page of a process and its cluster. Made by {@link inspect}. */
 export interface Inspection extends AsyncDisposable {

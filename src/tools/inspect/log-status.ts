@@ -2,11 +2,11 @@
  * Parses the JSON status of a cluster member for the status page. It may come from another process and library version,
  * so missing or malformed fields get defaults.
  */
-import { isNodeId, type NodeId } from '../../base/core/node-id.js';
-import { isSystem } from '../../base/quorum/system.js';
-import { parseCapacity } from '../../replication/state/capacity.js';
-import type { LogStatus } from './cluster.js';
-import type { Json } from './to-json.js';
+import { isNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { isSystem } from '../../base/quorum/system.ts';
+import { parseCapacity } from '../../replication/state/capacity.ts';
+import type { LogStatus } from './cluster.ts';
+import type { Json } from './to-json.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

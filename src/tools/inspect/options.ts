@@ -1,13 +1,13 @@
-import type { Clock } from '../../base/core/clock.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import type { ReportOptions } from '../../base/core/report.js';
-import { checkClock } from '../../base/core/system.js';
-import type { Transport } from '../../base/core/transport.js';
-import { AllowedHosts } from '../../traffic/http/allowed-hosts.js';
-import { Tokens, type Token } from '../../traffic/http/tokens.js';
-import type { CommandRecord } from './commands.js';
-import { hasMethods } from './kinds/kind.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import type { ReportOptions } from '../../base/core/report.ts';
+import { checkClock } from '../../base/core/system.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { AllowedHosts } from '../../traffic/http/allowed-hosts.ts';
+import { Tokens, type Token } from '../../traffic/http/tokens.ts';
+import type { CommandRecord } from './commands.ts';
+import { hasMethods } from './kinds/kind.ts';
 
 /** An object that renders metrics as text, such as `Metrics` from `quorate/metrics`. */
 export interface MetricsSource {

@@ -2,28 +2,28 @@
  * Registers the components ("parts") that the status page shows. It waits for those that are still opening, detects
  * each one's kind, and adds that kind's built-in checks, commands and events.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { checkRecord } from '../../base/core/options.js';
-import { isError, reasonOf } from '../../base/core/reason.js';
-import type { Report } from '../../base/core/report.js';
-import { partsOf } from '../../services/app/create-app.js';
-import type { CoordinationStore } from '../../services/coordination/store.js';
-import type { Jobs } from '../../services/jobs/jobs.js';
-import type { Streams } from '../../services/stream/streams.js';
-import type { EventLog } from './events.js';
-import { serversKind } from './kinds/balancer.js';
-import { coordinationPart } from './kinds/coordination.js';
-import { isJobs, jobsPart } from './kinds/jobs.js';
-import { hasMethods, type PartExtensions, type Kind } from './kinds/kind.js';
-import { logKind } from './kinds/log.js';
-import { membershipKind } from './kinds/membership.js';
-import { consumerKind, isStreams, shardsKind, streamsPart } from './kinds/streams.js';
-import { supervisorKind } from './kinds/supervisor.js';
-import { commitKind, transactionsKind } from './kinds/transactions.js';
-import type { Part } from './part.js';
-import { jobViews } from './views/jobs.js';
-import { streamViews } from './views/streams.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { checkRecord } from '../../base/core/options.ts';
+import { isError, reasonOf } from '../../base/core/reason.ts';
+import type { Report } from '../../base/core/report.ts';
+import { partsOf } from '../../services/app/create-app.ts';
+import type { CoordinationStore } from '../../services/coordination/store.ts';
+import type { Jobs } from '../../services/jobs/jobs.ts';
+import type { Streams } from '../../services/stream/streams.ts';
+import type { EventLog } from './events.ts';
+import { serversKind } from './kinds/balancer.ts';
+import { coordinationPart } from './kinds/coordination.ts';
+import { isJobs, jobsPart } from './kinds/jobs.ts';
+import { hasMethods, type PartExtensions, type Kind } from './kinds/kind.ts';
+import { logKind } from './kinds/log.ts';
+import { membershipKind } from './kinds/membership.ts';
+import { consumerKind, isStreams, shardsKind, streamsPart } from './kinds/streams.ts';
+import { supervisorKind } from './kinds/supervisor.ts';
+import { commitKind, transactionsKind } from './kinds/transactions.ts';
+import type { Part } from './part.ts';
+import { jobViews } from './views/jobs.ts';
+import { streamViews } from './views/streams.ts';
 
 /**
  * The parts to show, by the names used on the page and in URLs. Pass a promise for a part that is still opening. The

@@ -1,9 +1,9 @@
 /** Forwards API requests between the status pages ("inspections") of a cluster's members. */
-import type { Clock } from '../../base/core/clock.js';
-import { QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Transport } from '../../base/core/transport.js';
-import { openRequests, type Requests } from '../../io/requests/request.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { openRequests, type Requests } from '../../io/requests/request.ts';
 
 /** The fields of an HTTP request that one member forwards to another. */
 export interface PeerRequest {

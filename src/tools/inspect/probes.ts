@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.js';
-import { withTimeout } from '../../base/waiting/index.js';
-import { toErrorFields, type NamedPart } from './parts.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { withTimeout } from '../../base/waiting/index.ts';
+import { toErrorFields, type NamedPart } from './parts.ts';
 
 /**
  * The kind of a health probe. `livez` fails if only a restart can help. `readyz` fails if this process should get no

@@ -1,5 +1,5 @@
-import type { From } from '../../services/stream/log.js';
-import { checkPosition } from '../../services/stream/position.js';
+import type { From } from '../../services/stream/log.ts';
+import { checkPosition } from '../../services/stream/position.ts';
 
 /**
  * A date, or a time with a UTC offset. The offset is required because operator and server may be in different time

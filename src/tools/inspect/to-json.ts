@@ -1,9 +1,9 @@
-import { toBase64 } from '../../base/core/binary-text.js';
-import { isBytes } from '../../base/core/bytes.js';
-import { isDate } from '../../base/core/date.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import { isMap, isSet } from '../../base/core/realms.js';
-import { isError } from '../../base/core/reason.js';
+import { toBase64 } from '../../base/core/binary-text.ts';
+import { isBytes } from '../../base/core/bytes.ts';
+import { isDate } from '../../base/core/date.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { isMap, isSet } from '../../base/core/realms.ts';
+import { isError } from '../../base/core/reason.ts';
 
 /** A value that `JSON.stringify` writes without loss. */
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };

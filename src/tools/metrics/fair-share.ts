@@ -1,4 +1,4 @@
-import type { MetricFamily } from './family.js';
+import type { MetricFamily } from './family.ts';
 
 /**
  * Decides how many time series each metric family may report, so that the total stays within `budget`. Uses max-min

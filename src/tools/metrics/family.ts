@@ -1,8 +1,8 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import type { HistogramStatus } from '../../base/core/histogram.js';
-import { limitText } from './format.js';
-import type { Metric } from './metric.js';
-import { checkedValue, checkNotPromise } from './values.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import type { HistogramStatus } from '../../base/core/histogram.ts';
+import { limitText } from './format.ts';
+import type { Metric } from './metric.ts';
+import { checkedValue, checkNotPromise } from './values.ts';
 
 /** The labels of a metric: an object that maps each label's name to its value. */
 export type Labels = Readonly<Record<string, string>>;

@@ -1,7 +1,7 @@
 /** The two text formats in which metrics are served: the Prometheus text format and OpenMetrics. */
-import type { HistogramStatus } from '../../base/core/histogram.js';
-import { wellFormed } from '../../base/core/key.js';
-import type { Metric } from './metric.js';
+import type { HistogramStatus } from '../../base/core/histogram.ts';
+import { wellFormed } from '../../base/core/key.ts';
+import type { Metric } from './metric.ts';
 
 /** The fields of a metric that determine its series names. */
 export type MetricIdentity = Pick<Metric, 'name' | 'type'>;

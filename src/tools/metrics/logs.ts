@@ -1,14 +1,14 @@
 /** Logging helpers: a console log, a metric of log lines by level, and logging of the events of nodes and monitors. */
-import { consoleArgs, toLog, type Log, type Logger, type LogLevel } from '../../base/core/log.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Membership } from '../../replication/membership/membership.js';
-import type { MultiPaxosNode } from '../../replication/paxos/multi-paxos/node.js';
-import type { RaftNode } from '../../replication/raft/node.js';
-import type { Heartbeats } from '../../traffic/detector/heartbeats/heartbeats.js';
-import { collector, type Collector } from './metrics.js';
-import { counter } from './metric.js';
+import { consoleArgs, toLog, type Log, type Logger, type LogLevel } from '../../base/core/log.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Membership } from '../../replication/membership/membership.ts';
+import type { MultiPaxosNode } from '../../replication/paxos/multi-paxos/node.ts';
+import type { RaftNode } from '../../replication/raft/node.ts';
+import type { Heartbeats } from '../../traffic/detector/heartbeats/heartbeats.ts';
+import { collector, type Collector } from './metrics.ts';
+import { counter } from './metric.ts';
 
-export { pinoLog, winstonLog } from '../../base/core/log.js';
+export { pinoLog, winstonLog } from '../../base/core/log.ts';
 
 /**
  * A log that writes to `console`. All levels go to standard error, so that standard output stays free for the program,

@@ -1,11 +1,11 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
-import { shareSeries } from './fair-share.js';
-import { readFamily, type Labels, type MetricFamily } from './family.js';
-import { counter, gauge, type Metric } from './metric.js';
-import { renderMetrics, type RenderedMetrics } from './render.js';
-import { checkNotPromise } from './values.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.ts';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { shareSeries } from './fair-share.ts';
+import { readFamily, type Labels, type MetricFamily } from './family.ts';
+import { counter, gauge, type Metric } from './metric.ts';
+import { renderMetrics, type RenderedMetrics } from './render.ts';
+import { checkNotPromise } from './values.ts';
 
 /**
  * A source of metrics. The library has a collector for each of its parts, such as `raftMetrics`. Create your own with

@@ -1,8 +1,8 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { seriesOf, type Labels, type MetricFamily } from './family.js';
-import { chooseFormat, familyName, reservedNames, type ExpositionFormat, type MetricIdentity } from './format.js';
-import type { Metrics } from './metrics.js';
-import { mergeFamilies } from './render.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { seriesOf, type Labels, type MetricFamily } from './family.ts';
+import { chooseFormat, familyName, reservedNames, type ExpositionFormat, type MetricIdentity } from './format.ts';
+import type { Metrics } from './metrics.ts';
+import { mergeFamilies } from './render.ts';
 
 /** The part of a `prom-client` `Registry` that this library uses. */
 export interface PromClientRegistry {

@@ -1,5 +1,5 @@
-import type { MetricFamily, MetricSample } from './family.js';
-import { chooseFormat, histogramText, labelText, numberText } from './format.js';
+import type { MetricFamily, MetricSample } from './family.ts';
+import { chooseFormat, histogramText, labelText, numberText } from './format.ts';
 
 /** The body and content type of the response to a scrape. */
 export interface RenderedMetrics {

@@ -1,7 +1,7 @@
 /** Validates the values that a metric's `read` function returns during a scrape. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import type { HistogramStatus } from '../../base/core/histogram.js';
-import type { Metric } from './metric.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import type { HistogramStatus } from '../../base/core/histogram.ts';
+import type { Metric } from './metric.ts';
 
 /** A numeric string, as database drivers return for counts and sums. */
 const DECIMAL = /^\s*[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?\s*$/i;

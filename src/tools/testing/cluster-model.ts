@@ -1,5 +1,5 @@
-import type { Machine } from '../../base/core/machine.js';
-import type { NodeId } from '../../base/core/node-id.js';
+import type { Machine } from '../../base/core/machine.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
 
 /**
  * Defines how the nodes of a protocol start and restart.

@@ -1,9 +1,9 @@
 /** A manually advanced clock for tests. Its `run` method also lets promise chains finish between timers. */
-import { EventQueue } from '../../base/collections/event-queue.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { checkNumber } from '../../base/core/options.js';
-import { inMicrotask } from '../../base/core/microtask.js';
-import { checkDelay } from './simulation/settings.js';
+import { EventQueue } from '../../base/collections/event-queue.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { checkNumber } from '../../base/core/options.ts';
+import { inMicrotask } from '../../base/core/microtask.ts';
+import { checkDelay } from './simulation/settings.ts';
 
 interface Timer {
   callback: (() => void) | null;

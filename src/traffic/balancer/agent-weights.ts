@@ -2,11 +2,11 @@
  * Support for HAProxy's agent-check protocol, in which a small program on each server (its agent) reports the weight
  * and state that the server should have.
  */
-import { evictOldest } from '../../base/collections/evict.js';
-import { MalformedError } from '../../base/core/errors.js';
-import type { Balancer, NodeState } from './balancer.js';
-import { checkAvailable, checkBalancer, checkNode } from './checks.js';
-import { DOWN, MAINTENANCE, setReasons, useDerivedWeights, type Reasons } from './reasons.js';
+import { evictOldest } from '../../base/collections/evict.ts';
+import { MalformedError } from '../../base/core/errors.ts';
+import type { Balancer, NodeState } from './balancer.ts';
+import { checkAvailable, checkBalancer, checkNode } from './checks.ts';
+import { DOWN, MAINTENANCE, setReasons, useDerivedWeights, type Reasons } from './reasons.ts';
 
 /** A parsed agent report. Fields that the agent did not mention are absent. */
 export interface AgentReport {

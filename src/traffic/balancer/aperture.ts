@@ -1,5 +1,5 @@
-import { checkList, checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { hashKey32 } from '../../base/hashing/key.js';
+import { checkList, checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { hashKey32 } from '../../base/hashing/key.ts';
 
 /** Options of {@link deterministicAperture}. */
 export interface ApertureOptions {

@@ -1,8 +1,8 @@
-import { QuorateError } from '../../base/core/errors.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import type { WaitOptions } from '../resilience/policy.js';
+import { QuorateError } from '../../base/core/errors.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import type { WaitOptions } from '../resilience/policy.ts';
 
-export type { Nodes, NodesLike } from '../../base/core/weighted-nodes.js';
+export type { Nodes, NodesLike } from '../../base/core/weighted-nodes.ts';
 
 /**
  * Picks a server for each request. Servers have weights, and can be added and removed at any time. A balancer sends

@@ -3,9 +3,9 @@
  * request excludes it. Such servers stay in the strategy's schedule. The strategy makes its usual choice, and considers
  * the other servers only if the chosen server cannot be picked.
  */
-import { NoNodeError } from './balancer.js';
-import type { Member } from './members.js';
-import type { TakesView } from './pick-view.js';
+import { NoNodeError } from './balancer.ts';
+import type { Member } from './members.ts';
+import type { TakesView } from './pick-view.ts';
 
 /**
  * Whether the current request may use this server. `reasons` is a bit mask of the reasons why the server is

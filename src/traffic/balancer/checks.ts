@@ -1,11 +1,11 @@
 /** Validation of the arguments and options that all balancers share. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkList } from '../../base/core/options.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import { isWeights } from '../../base/core/weighted-nodes.js';
-import type { Balancer, NodesLike } from './balancer.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkList } from '../../base/core/options.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import { isWeights } from '../../base/core/weighted-nodes.ts';
+import type { Balancer, NodesLike } from './balancer.ts';
 
-export { checkFunction } from '../../base/core/options.js';
+export { checkFunction } from '../../base/core/options.ts';
 
 /** Weights are capped here, so that their sums and products stay finite. */
 export const MAX_WEIGHT = 1e150;

@@ -1,15 +1,15 @@
-import { InvalidOptionError, OverloadedError } from '../../base/core/errors.js';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import type { ConsistentHash, WeightedNode } from '../../base/hashing/consistent-hash.js';
-import type { Key, KeyLike } from '../../base/hashing/key.js';
-import { HashRing } from '../../base/hashing/ring.js';
-import { canPick } from './candidates.js';
-import { NoNodeError, observeLease, type Balancer, type Lease, type NodesLike } from './balancer.js';
-import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.js';
-import { UncountedMembers, type UncountedMember } from './members.js';
-import { withBuiltInView } from './pick-view.js';
-import { FULL, setReasons } from './reasons.js';
-import { WeightedRoundRobin } from './round-robin.js';
+import { InvalidOptionError, OverloadedError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import type { ConsistentHash, WeightedNode } from '../../base/hashing/consistent-hash.ts';
+import type { Key, KeyLike } from '../../base/hashing/key.ts';
+import { HashRing } from '../../base/hashing/ring.ts';
+import { canPick } from './candidates.ts';
+import { NoNodeError, observeLease, type Balancer, type Lease, type NodesLike } from './balancer.ts';
+import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.ts';
+import { UncountedMembers, type UncountedMember } from './members.ts';
+import { withBuiltInView } from './pick-view.ts';
+import { FULL, setReasons } from './reasons.ts';
+import { WeightedRoundRobin } from './round-robin.ts';
 
 /** Options of {@link ConsistentHashing}. */
 export interface ConsistentHashingOptions<Context> {

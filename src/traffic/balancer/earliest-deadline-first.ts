@@ -1,8 +1,8 @@
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { candidatesOf, pickByCredit } from './candidates.js';
-import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, drawRandom } from './checks.js';
-import { UncountedMembers, type UncountedMember } from './members.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { candidatesOf, pickByCredit } from './candidates.ts';
+import type { Lease, NodesLike } from './balancer.ts';
+import { checkFunction, drawRandom } from './checks.ts';
+import { UncountedMembers, type UncountedMember } from './members.ts';
 
 /** Options of {@link EarliestDeadlineFirst}. */
 export interface EarliestDeadlineFirstOptions {

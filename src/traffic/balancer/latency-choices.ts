@@ -2,13 +2,13 @@
  * Balancing by latency. Old measurements must decay over time. Instead of shrinking all old costs, each new cost is
  * multiplied by a "growth factor" that rises exponentially with time.
  */
-import { checkNumber, checkOptions } from '../../base/core/options.js';
-import { systemNow, systemRandom } from '../../base/core/system.js';
-import { readTime } from '../detector/times.js';
-import { readResult, type Lease, type RequestResult } from './balancer.js';
-import { checkFunction } from './checks.js';
-import { CountedMember } from './members.js';
-import { TwoChoices } from './power-of-two-choices.js';
+import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { systemNow, systemRandom } from '../../base/core/system.ts';
+import { readTime } from '../detector/times.ts';
+import { readResult, type Lease, type RequestResult } from './balancer.ts';
+import { checkFunction } from './checks.ts';
+import { CountedMember } from './members.ts';
+import { TwoChoices } from './power-of-two-choices.ts';
 
 /** The minimum latency, since a coarse clock may measure 0. */
 const MIN_LATENCY_MS = 0.001;

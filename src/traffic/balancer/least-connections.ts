@@ -1,6 +1,6 @@
-import { candidatesOf, canPick } from './candidates.js';
-import type { Lease, NodesLike } from './balancer.js';
-import { loadOf, Members, IndexedMember } from './members.js';
+import { candidatesOf, canPick } from './candidates.ts';
+import type { Lease, NodesLike } from './balancer.ts';
+import { loadOf, Members, IndexedMember } from './members.ts';
 
 /**
  * A server with the time of its last load change. Among equally loaded servers, the one unchanged for longest is

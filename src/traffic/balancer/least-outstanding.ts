@@ -1,9 +1,9 @@
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { systemRandom } from '../../base/core/system.js';
-import { candidatesOf, canPick } from './candidates.js';
-import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, drawRandom } from './checks.js';
-import { loadOf, Members, indexAfter, IndexedMember } from './members.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { systemRandom } from '../../base/core/system.ts';
+import { candidatesOf, canPick } from './candidates.ts';
+import type { Lease, NodesLike } from './balancer.ts';
+import { checkFunction, drawRandom } from './checks.ts';
+import { loadOf, Members, indexAfter, IndexedMember } from './members.ts';
 
 /** Options of {@link LeastOutstanding}. */
 export interface LeastOutstandingOptions {

@@ -2,11 +2,11 @@
  * The base classes of all balancing strategies: `Member` is the record of one server, and `Members` manages the set of
  * servers.
  */
-import { NoNodeError, type Balancer, type Lease, type NodesLike, type NodeState } from './balancer.js';
-import { canPick } from './candidates.js';
-import { checkAvailable, checkNode, checkNodes, MAX_WEIGHT } from './checks.js';
-import type { PickView } from './pick-view.js';
-import { isUp, pendingReasons, type Reasons } from './reasons.js';
+import { NoNodeError, type Balancer, type Lease, type NodesLike, type NodeState } from './balancer.ts';
+import { canPick } from './candidates.ts';
+import { checkAvailable, checkNode, checkNodes, MAX_WEIGHT } from './checks.ts';
+import type { PickView } from './pick-view.ts';
+import { isUp, pendingReasons, type Reasons } from './reasons.ts';
 
 /** A server in a balancer. Each strategy extends it with its own data. */
 export abstract class Member {

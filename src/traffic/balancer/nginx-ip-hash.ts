@@ -1,13 +1,13 @@
 /** A port of nginx's `ip_hash`. The constants are those of nginx, so that both map a client to the same server. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { checkSync } from '../../base/core/callback-results.js';
-import { candidatesOf, canPick } from './candidates.js';
-import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction } from './checks.js';
-import { ipBytes } from './keys/client-address.js';
-import { Members, UncountedMember } from './members.js';
-import { breakTie } from './nginx-least-connections.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkSync } from '../../base/core/callback-results.ts';
+import { candidatesOf, canPick } from './candidates.ts';
+import type { Lease, NodesLike } from './balancer.ts';
+import { checkFunction } from './checks.ts';
+import { ipBytes } from './keys/client-address.ts';
+import { Members, UncountedMember } from './members.ts';
+import { breakTie } from './nginx-least-connections.ts';
 
 /** Options of {@link NginxIpHash}. */
 export interface NginxIpHashOptions<Context> {

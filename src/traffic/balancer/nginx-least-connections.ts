@@ -1,6 +1,6 @@
-import { candidatesOf } from './candidates.js';
-import type { Lease, NodesLike } from './balancer.js';
-import { CountedMember, Members } from './members.js';
+import { candidatesOf } from './candidates.ts';
+import type { Lease, NodesLike } from './balancer.ts';
+import { CountedMember, Members } from './members.ts';
 
 /** A server with its state in the smooth weighted round robin. */
 export class SmoothMember extends CountedMember {

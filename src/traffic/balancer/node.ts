@@ -1,9 +1,9 @@
 /** The Node.js-only part of the balancer: an HMAC signer for sticky-session cookies. */
 import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
-import { isBytes } from '../../base/core/bytes.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptionKeysLite } from '../../base/core/options.js';
-import type { Signer } from './layers/sessions/cookie-token.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkOptionKeysLite } from '../../base/core/options.ts';
+import type { Signer } from './layers/sessions/cookie-token.ts';
 
 /** Options of {@link hmacSigner}. */
 export interface HmacSignerOptions {

@@ -1,6 +1,6 @@
-import { checkOptionKeysLite } from '../../base/core/options.js';
-import type { NodesLike } from './balancer.js';
-import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-choices.js';
+import { checkOptionKeysLite } from '../../base/core/options.ts';
+import type { NodesLike } from './balancer.ts';
+import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-choices.ts';
 
 /** Options of {@link PeakEwma}. */
 export type PeakEwmaOptions = LatencyOptions;

@@ -2,8 +2,8 @@
  * Applies one request's restrictions to a balancer's `pick`, such as "skip the servers already tried". A set of such
  * restrictions is called a view. See docs/decisions/0047-reasons-and-views.md.
  */
-import type { Balancer } from './balancer.js';
-import { EJECTED, EXCLUDED, setReasons } from './reasons.js';
+import type { Balancer } from './balancer.ts';
+import { EJECTED, EXCLUDED, setReasons } from './reasons.ts';
 
 /** The restrictions of one request. They apply to a single pick, and do not change any server's state. */
 export interface PickView {

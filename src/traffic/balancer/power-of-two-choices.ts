@@ -1,9 +1,9 @@
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { systemRandom } from '../../base/core/system.js';
-import { candidatesOf, canPick, runningSums, searchSums } from './candidates.js';
-import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, drawRandom } from './checks.js';
-import { CountedMember, hasEqualWeights, Members } from './members.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { systemRandom } from '../../base/core/system.ts';
+import { candidatesOf, canPick, runningSums, searchSums } from './candidates.ts';
+import type { Lease, NodesLike } from './balancer.ts';
+import { checkFunction, drawRandom } from './checks.ts';
+import { CountedMember, hasEqualWeights, Members } from './members.ts';
 
 /** The base class of strategies that draw two servers at random and pick the better one. */
 export abstract class TwoChoices<M extends CountedMember> extends Members<M> {

@@ -2,7 +2,7 @@
  * Why a server cannot be picked. Each layer adds its own reason, and passes all of them to the balancer inside. See
  * docs/decisions/0047-reasons-and-views.md.
  */
-import type { Balancer } from './balancer.js';
+import type { Balancer } from './balancer.ts';
 
 /** A bit set of the reasons below; 0 for a server that can be picked. */
 export type Reasons = number;

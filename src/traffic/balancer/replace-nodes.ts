@@ -1,6 +1,6 @@
-import { isQuorateError, type InvalidOptionError } from '../../base/core/errors.js';
-import type { Balancer, NodesLike, NodeState } from './balancer.js';
-import { checkBalancer, checkNodes } from './checks.js';
+import { isQuorateError, type InvalidOptionError } from '../../base/core/errors.ts';
+import type { Balancer, NodesLike, NodeState } from './balancer.ts';
+import { checkBalancer, checkNodes } from './checks.ts';
 
 /**
  * Sets the list of servers: adds new ones, changes weights, removes those that are missing. Works with anything that

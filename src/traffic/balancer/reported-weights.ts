@@ -1,8 +1,8 @@
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { readTime } from '../detector/times.js';
-import type { Balancer, NodeState } from './balancer.js';
-import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.js';
-import { useDerivedWeights } from './reasons.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { readTime } from '../detector/times.ts';
+import type { Balancer, NodeState } from './balancer.ts';
+import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.ts';
+import { useDerivedWeights } from './reasons.ts';
 
 /** The load that a server reports, measured since its last report or over the last few seconds. */
 export interface LoadReport {

@@ -1,8 +1,8 @@
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { candidatesOf, canPick, pickByCredit } from './candidates.js';
-import { NoNodeError, type Lease, type NodesLike } from './balancer.js';
-import { checkFunction, drawRandom } from './checks.js';
-import { hasEqualWeights, indexAfter, UncountedMembers, type Member } from './members.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { candidatesOf, canPick, pickByCredit } from './candidates.ts';
+import { NoNodeError, type Lease, type NodesLike } from './balancer.ts';
+import { checkFunction, drawRandom } from './checks.ts';
+import { hasEqualWeights, indexAfter, UncountedMembers, type Member } from './members.ts';
 
 /** Options of {@link RoundRobin}. */
 export interface RoundRobinOptions {

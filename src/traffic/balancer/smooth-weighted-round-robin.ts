@@ -1,7 +1,7 @@
-import { sum } from '../../base/core/arithmetic.js';
-import { candidatesOf, pickByCredit } from './candidates.js';
-import type { Lease, NodesLike } from './balancer.js';
-import { UncountedMembers, type UncountedMember } from './members.js';
+import { sum } from '../../base/core/arithmetic.ts';
+import { candidatesOf, pickByCredit } from './candidates.ts';
+import type { Lease, NodesLike } from './balancer.ts';
+import { UncountedMembers, type UncountedMember } from './members.ts';
 
 /**
  * Weighted round robin that interleaves the servers, like nginx: weights 5/1/1 give `aabacaa`, and 4/3/2 give

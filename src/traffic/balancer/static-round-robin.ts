@@ -1,10 +1,10 @@
-import { greatestCommonDivisor } from '../../base/core/arithmetic.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { candidatesOf, pickByCredit } from './candidates.js';
-import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, checkNode, drawRandom } from './checks.js';
-import { Members, UncountedMember } from './members.js';
+import { greatestCommonDivisor } from '../../base/core/arithmetic.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { candidatesOf, pickByCredit } from './candidates.ts';
+import type { Lease, NodesLike } from './balancer.ts';
+import { checkFunction, checkNode, drawRandom } from './checks.ts';
+import { Members, UncountedMember } from './members.ts';
 
 const MAX_NODES = 4096;
 const MAX_WEIGHT = 256;

@@ -1,9 +1,9 @@
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { systemRandom } from '../../base/core/system.js';
-import { candidatesOf, canPick, runningSums, searchSums } from './candidates.js';
-import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, drawRandom } from './checks.js';
-import { UncountedMembers, type UncountedMember } from './members.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { systemRandom } from '../../base/core/system.ts';
+import { candidatesOf, canPick, runningSums, searchSums } from './candidates.ts';
+import type { Lease, NodesLike } from './balancer.ts';
+import { checkFunction, drawRandom } from './checks.ts';
+import { UncountedMembers, type UncountedMember } from './members.ts';
 
 /** Options of {@link WeightedRandom}. */
 export interface WeightedRandomOptions {

@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { hashText } from './hash-key.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { hashText } from './hash-key.ts';
 
 /** The maximum filter size: 512 MiB. */
 const MAX_BITS = 2 ** 32;

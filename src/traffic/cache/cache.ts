@@ -1,10 +1,10 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
-import { reporter, type Report } from '../../base/core/report.js';
-import { ignoreRejection } from '../../base/core/callback-results.js';
-import { CachedTime, checkSignal } from '../../base/waiting/index.js';
-import { EvictionQueue } from './eviction-queue.js';
-import { Entry, type EvictionPolicy } from './entry.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
+import { reporter, type Report } from '../../base/core/report.ts';
+import { ignoreRejection } from '../../base/core/callback-results.ts';
+import { CachedTime, checkSignal } from '../../base/waiting/index.ts';
+import { EvictionQueue } from './eviction-queue.ts';
+import { Entry, type EvictionPolicy } from './entry.ts';
 import {
   resolveOptions,
   type CacheOptions,
@@ -13,8 +13,8 @@ import {
   type FetchOptions,
   type SetOptions,
   type CacheSettings,
-} from './options.js';
-import { SharedLoads, type Load } from './shared-loads.js';
+} from './options.ts';
+import { SharedLoads, type Load } from './shared-loads.ts';
 
 /** The valid range for one value's TTL. A negative TTL means that the value has already expired. */
 export const TTL_RANGE = { min: -Infinity, max: Infinity, integer: false };

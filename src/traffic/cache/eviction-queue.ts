@@ -1,9 +1,9 @@
-import { isPromise } from '../../base/core/callback-results.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { OverloadedError } from '../../base/core/errors.js';
-import type { Report } from '../../base/core/report.js';
-import { soon } from '../../base/waiting/index.js';
-import type { EvictionReason } from './options.js';
+import { isPromise } from '../../base/core/callback-results.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { OverloadedError } from '../../base/core/errors.ts';
+import type { Report } from '../../base/core/report.ts';
+import { soon } from '../../base/waiting/index.ts';
+import type { EvictionReason } from './options.ts';
 
 type Eviction<Key, Value> = [value: Value, key: Key, reason: EvictionReason];
 

@@ -11,10 +11,10 @@
  * every miss is refilled, the cache therefore misses no more often than LRU plus the allowance. Any other entry, such
  * as a session that is written at login, could lose all its future hits, and so stays at least as long as in LRU.
  */
-import { Entry, type EvictionPolicy } from './entry.js';
-import { RecencyHeap } from './recency-heap.js';
-import { RecentMisses } from './recent-misses.js';
-import { Sieve } from './sieve.js';
+import { Entry, type EvictionPolicy } from './entry.ts';
+import { RecencyHeap } from './recency-heap.ts';
+import { RecentMisses } from './recent-misses.ts';
+import { Sieve } from './sieve.ts';
 
 /** The credit for each miss of LRU, which lets SIEVE try again after a loss. */
 const ALLOWANCE = 1 / 32;

@@ -1,4 +1,4 @@
-import { EntryList, type Entry, type EvictionPolicy } from './entry.js';
+import { EntryList, type Entry, type EvictionPolicy } from './entry.ts';
 
 /**
  * Evicts the least recently used entry. Use it if a key is usually either read again soon, or never read again.

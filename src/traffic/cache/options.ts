@@ -1,10 +1,10 @@
-import type { Clock } from '../../base/core/clock.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import type { LogOptions } from '../../base/core/report.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
-import type { EvictionPolicy, EvictionPolicyClass } from './entry.js';
-import { GuardedSieve } from './guarded-sieve.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import type { LogOptions } from '../../base/core/report.ts';
+import { checkClock, systemRandom } from '../../base/core/system.ts';
+import type { EvictionPolicy, EvictionPolicyClass } from './entry.ts';
+import { GuardedSieve } from './guarded-sieve.ts';
 
 /** The second argument of a `load` function. */
 export interface LoadContext {

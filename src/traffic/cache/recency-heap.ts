@@ -1,4 +1,4 @@
-import type { Entry } from './entry.js';
+import type { Entry } from './entry.ts';
 
 /**
  * Finds the least recently used entry, while a use only has to raise `Entry.mark` above all others. It is a 4-ary

@@ -1,11 +1,11 @@
 /** Merges the concurrent loads of a key, and decides which loaded values a `Cache` may store. */
-import { evictOldest } from '../../base/collections/evict.js';
-import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { describeValue, OverloadedError, TimeoutError } from '../../base/core/errors.js';
-import { Deadlines, deferred, timerBackup, watchTimeout, holdRequest } from '../../base/waiting/index.js';
-import type { EvictionQueue } from './eviction-queue.js';
-import type { LoadContext, Loader } from './options.js';
+import { evictOldest } from '../../base/collections/evict.ts';
+import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { describeValue, OverloadedError, TimeoutError } from '../../base/core/errors.ts';
+import { Deadlines, deferred, timerBackup, watchTimeout, holdRequest } from '../../base/waiting/index.ts';
+import type { EvictionQueue } from './eviction-queue.ts';
+import type { LoadContext, Loader } from './options.ts';
 
 /** One load of a key, shared by all waiting callers. It is also the context passed to the loader. */
 export class Load<Key, Value> implements LoadContext {

@@ -2,7 +2,7 @@
  * The SIEVE eviction policy. `Entry.mark` is odd if an entry was used since the eviction sweep last passed it. The
  * sweep keeps the higher bits, which the default policy uses.
  */
-import { EntryList, type Entry, type EvictionPolicy } from './entry.js';
+import { EntryList, type Entry, type EvictionPolicy } from './entry.ts';
 
 /** The pointer makes progress if it passes one used entry in this many evictions. */
 const EVICTIONS_PER_PASS = 1000;

@@ -3,8 +3,8 @@
  * they move on to the probation segment, and after another hit to the protected segment. `Entry.mark` holds an entry's
  * segment.
  */
-import { EntryList, type Entry, type EvictionPolicy } from './entry.js';
-import { hashText, mix } from './hash-key.js';
+import { EntryList, type Entry, type EvictionPolicy } from './entry.ts';
+import { hashText, mix } from './hash-key.ts';
 
 const [WINDOW, PROBATION, PROTECTED] = [0, 1, 2];
 /** The fraction of all entries that the window holds. */

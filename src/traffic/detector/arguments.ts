@@ -1,6 +1,6 @@
 /** Validates the timestamps and saved states that are passed to failure detectors. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { CLOCKS_APART_MS, readTime } from './times.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { CLOCKS_APART_MS, readTime } from './times.ts';
 
 /** Every saved state begins with two times, which may be `-Infinity`. */
 const LEADING_TIMES = 2;

@@ -1,5 +1,5 @@
-import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
-import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.js';
+import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
+import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.ts';
 
 /** Options of {@link Bertier}. */
 export interface BertierOptions extends ExpectedArrivalOptions {

@@ -1,6 +1,6 @@
-import { checkOptionKeysLite } from '../../base/core/options.js';
-import { checkDuration, type Configured } from './durations.js';
-import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.js';
+import { checkOptionKeysLite } from '../../base/core/options.ts';
+import { checkDuration, type Configured } from './durations.ts';
+import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.ts';
 
 /** Options of {@link ChenNfdE}. */
 export interface ChenNfdEOptions extends ExpectedArrivalOptions {

@@ -1,6 +1,6 @@
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { Detector, linearSuspicion, Slot } from './detector.js';
-import { checkDuration, type Configured } from './durations.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { Detector, linearSuspicion, Slot } from './detector.ts';
+import { checkDuration, type Configured } from './durations.ts';
 
 /** Options of {@link ChenNfdS}. */
 export interface ChenNfdSOptions {

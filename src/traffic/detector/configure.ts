@@ -3,10 +3,10 @@
  * requirements (Chen, Toueg & Aguilera 2002). The paper calls a false positive a "mistake", and the safety margin of
  * NFD-S the "shift".
  */
-import { exponentialMs } from '../../base/waiting/index.js';
-import { QuorateError } from '../../base/core/errors.js';
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { checkDuration } from './durations.js';
+import { exponentialMs } from '../../base/waiting/index.ts';
+import { QuorateError } from '../../base/core/errors.ts';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkDuration } from './durations.ts';
 import {
   allMissingProbability,
   arrivalProbability,
@@ -15,8 +15,8 @@ import {
   type LinkModel,
   type LinkBehaviour,
   type UnsynchronisedLink,
-} from './link.js';
-import { qualityOfNfdE, qualityOfNfdS, type NfdEQuality, type NfdSQuality } from './quality-of-service.js';
+} from './link.ts';
+import { qualityOfNfdE, qualityOfNfdS, type NfdEQuality, type NfdSQuality } from './quality-of-service.ts';
 
 /**
  * The maximum number of heartbeat intervals within the detection time. It sets a lower bound on the intervals that the

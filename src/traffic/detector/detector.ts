@@ -2,8 +2,8 @@
  * The base class of the timeout detectors. To save memory, a detector stores its state as a range of numbers (slots) in
  * an array that many detectors share.
  */
-import { checkTime, readNow, readState } from './arguments.js';
-import type { FailureDetector } from './failure-detector.js';
+import { checkTime, readNow, readState } from './arguments.ts';
+import type { FailureDetector } from './failure-detector.ts';
 
 /** The maximum length of a pooled Float64Array (64 KiB), in which many detectors store their state. */
 const MAX_POOL_LENGTH = 8192;

@@ -1,4 +1,4 @@
-import { checkNumber } from '../../base/core/options.js';
+import { checkNumber } from '../../base/core/options.ts';
 
 /** Checks that a duration in milliseconds is at least a microsecond, and returns it. @throws InvalidOptionError */
 export function checkDuration(name: string, ms: number): number {

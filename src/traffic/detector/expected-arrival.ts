@@ -1,9 +1,9 @@
 /** Arrival prediction, shared by the `ChenNfdE`, `Bertier` and `TwoWindow` failure detectors. */
-import { warnOnce } from '../../base/core/report.js';
-import { readState } from './arguments.js';
-import { Detector, linearSuspicion, Slot } from './detector.js';
-import { checkDuration } from './durations.js';
-import { SampleWindow } from './sample-window.js';
+import { warnOnce } from '../../base/core/report.ts';
+import { readState } from './arguments.ts';
+import { Detector, linearSuspicion, Slot } from './detector.ts';
+import { checkDuration } from './durations.ts';
+import { SampleWindow } from './sample-window.ts';
 
 /** A heartbeat is off schedule if it misses its expected arrival by more than this, and by more than an interval. */
 const OFF_SCHEDULE_MS = 1000;

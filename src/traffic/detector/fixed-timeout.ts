@@ -1,6 +1,6 @@
-import { checkOptionKeysLite } from '../../base/core/options.js';
-import { Detector, linearSuspicion, Slot } from './detector.js';
-import { checkDuration } from './durations.js';
+import { checkOptionKeysLite } from '../../base/core/options.ts';
+import { Detector, linearSuspicion, Slot } from './detector.ts';
+import { checkDuration } from './durations.ts';
 
 /** Options of {@link FixedTimeout}. */
 export interface FixedTimeoutOptions {

@@ -1,6 +1,6 @@
-import { sum } from '../../base/core/arithmetic.js';
-import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
-import type { DelayMoments } from './link.js';
+import { sum } from '../../base/core/arithmetic.ts';
+import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
+import type { DelayMoments } from './link.ts';
 
 /** Options of {@link LinkStatistics}. */
 export interface LinkStatisticsOptions {

@@ -2,9 +2,9 @@
  * A probabilistic model of a network link, given by its loss rate and message delay. It is used to predict the quality
  * of a failure detector. The notation is from the paper by Chen, Toueg & Aguilera (2002).
  */
-import { countWhile } from '../../base/collections/search.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkList, checkNumber, checkOptions } from '../../base/core/options.js';
+import { countWhile } from '../../base/collections/search.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkList, checkNumber, checkOptions } from '../../base/core/options.ts';
 
 /** The distribution of the delays of delivered messages: D in Chen, Toueg & Aguilera 2002. */
 export interface DelayDistribution {

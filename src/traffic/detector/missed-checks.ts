@@ -1,6 +1,6 @@
-import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
-import { Detector, Slot } from './detector.js';
-import { checkDuration } from './durations.js';
+import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
+import { Detector, Slot } from './detector.ts';
+import { checkDuration } from './durations.ts';
 
 /** Options of {@link MissedChecks}. */
 export interface MissedChecksOptions {

@@ -8,12 +8,12 @@
  * and the process is suspected once phi reaches `threshold`. `PhiAccrual` collects the intervals. Its subclasses each
  * supply a distribution: exponential, normal, or a logistic approximation of the normal.
  */
-import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
-import { checkTime, readNow, readState } from './arguments.js';
-import { checkDuration } from './durations.js';
-import type { FailureDetector } from './failure-detector.js';
-import { logTail } from './normal-distribution.js';
-import { SampleWindow } from './sample-window.js';
+import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
+import { checkTime, readNow, readState } from './arguments.ts';
+import { checkDuration } from './durations.ts';
+import type { FailureDetector } from './failure-detector.ts';
+import { logTail } from './normal-distribution.ts';
+import { SampleWindow } from './sample-window.ts';
 
 /** Options that all phi accrual failure detectors share. */
 export interface PhiAccrualOptions {

@@ -2,8 +2,8 @@
  * Predicts how often and for how long the NFD-S and NFD-E failure detectors wrongly suspect a live process, with the
  * formulas of Chen, Toueg & Aguilera (2002). The paper calls such a false positive a "mistake".
  */
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { checkDuration, type Configured } from './durations.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkDuration, type Configured } from './durations.ts';
 import {
   allMissingProbability,
   arrivalProbability,
@@ -13,7 +13,7 @@ import {
   type LinkModel,
   type LinkBehaviour,
   type UnsynchronisedLink,
-} from './link.js';
+} from './link.ts';
 
 /** How often a detector suspects a live process, and for how long, on average. */
 export interface MistakeQuality {

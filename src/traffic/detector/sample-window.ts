@@ -1,4 +1,4 @@
-import { checkNumber } from '../../base/core/options.js';
+import { checkNumber } from '../../base/core/options.ts';
 
 /** How many counts and sums a saved window begins with. */
 const HEADER_LENGTH = 7;

@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
 
 /**
  * Times that differ by more than this (about 32 years) must come from different clocks, such as `Date.now()` and

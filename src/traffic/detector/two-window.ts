@@ -1,6 +1,6 @@
-import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
-import { checkDuration } from './durations.js';
-import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.js';
+import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
+import { checkDuration } from './durations.ts';
+import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.ts';
 
 /** Options of {@link TwoWindow}. */
 export interface TwoWindowOptions extends ExpectedArrivalOptions {

@@ -2,13 +2,13 @@
  * Interprets the return values of user-supplied health checks, which may signal a failure by returning `false`, an
  * error or an HTTP response instead of throwing.
  */
-import { describeValue, QuorateError } from '../../base/core/errors.js';
-import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.js';
-import { isError } from '../../base/core/reason.js';
-import type { WarnOnce } from '../../base/core/report.js';
-import { IS_FAILURE_STATUS } from '../../base/core/response.js';
-import { numberSource } from '../../base/core/callback-results.js';
-import { systemRandom } from '../../base/core/system.js';
+import { describeValue, QuorateError } from '../../base/core/errors.ts';
+import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.ts';
+import { isError } from '../../base/core/reason.ts';
+import type { WarnOnce } from '../../base/core/report.ts';
+import { IS_FAILURE_STATUS } from '../../base/core/response.ts';
+import { numberSource } from '../../base/core/callback-results.ts';
+import { systemRandom } from '../../base/core/system.ts';
 
 /** Strings that probably mean "unhealthy". */
 const UNHEALTHY_WORDS = /^(false|down|unhealthy|error|fail(ed)?)$/i;

@@ -2,24 +2,24 @@
  * Active health checks: `HealthChecks` probes each server periodically, and changes its health only after several equal
  * results in a row.
  */
-import type { Cancel, Clock } from '../../base/core/clock.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
 import {
   ClosedError,
   InvalidOptionError,
   OverloadedError,
   QuorateError,
   TimeoutError,
-} from '../../base/core/errors.js';
-import { Listeners } from '../../base/core/listeners.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { isResourceExhausted } from '../../base/core/reason.js';
-import { reporter, createWarnOnce, type LogOptions, type Report } from '../../base/core/report.js';
-import { checkClock } from '../../base/core/system.js';
-import { markAsBackground, holdRequest } from '../../base/waiting/index.js';
-import { checkRandom, createResultInterpreter } from './check-results.js';
-import { onFairTimeout } from './fair-timeout.js';
-import { ScaleUp } from './scale-up.js';
-import type { HealthSource } from './health-source.js';
+} from '../../base/core/errors.ts';
+import { Listeners } from '../../base/core/listeners.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { isResourceExhausted } from '../../base/core/reason.ts';
+import { reporter, createWarnOnce, type LogOptions, type Report } from '../../base/core/report.ts';
+import { checkClock } from '../../base/core/system.ts';
+import { markAsBackground, holdRequest } from '../../base/waiting/index.ts';
+import { checkRandom, createResultInterpreter } from './check-results.ts';
+import { onFairTimeout } from './fair-timeout.ts';
+import { ScaleUp } from './scale-up.ts';
+import type { HealthSource } from './health-source.ts';
 
 /** The health of a server, as plain data. */
 export interface ThresholdState {

@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkSync } from '../../base/core/callback-results.js';
-import type { Heartbeats, HeartbeatsEvents } from '../detector/heartbeats/heartbeats.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkSync } from '../../base/core/callback-results.ts';
+import type { Heartbeats, HeartbeatsEvents } from '../detector/heartbeats/heartbeats.ts';
 
 /**
  * Reports which servers are healthy, and when that changes. Pass it to a `HealthGate`. It can be `HealthChecks`,

@@ -2,12 +2,12 @@
  * Passive health checking, as in Envoy: watches the results of real requests, and temporarily ejects servers that fail
  * much more often than the others.
  */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../base/core/options.js';
-import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import { systemNow } from '../../base/core/system.js';
-import { readTime } from '../detector/times.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../base/core/options.ts';
+import { reporter, type LogOptions, type Report } from '../../base/core/report.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import { systemNow } from '../../base/core/system.ts';
+import { readTime } from '../detector/times.ts';
 
 /** Why a server was ejected. */
 export type EjectionReason = 'consecutive-failures' | 'success-rate' | 'failure-percentage';

@@ -1,6 +1,6 @@
 /** The actions and options of a rolling restart. */
-import type { Clock } from '../../base/core/clock.js';
-import type { ReportOptions } from '../../base/core/report.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { ReportOptions } from '../../base/core/report.ts';
 
 /** The steps for each server, in this order. */
 export type RestartStep = 'check' | 'drain' | 'idle' | 'stop' | 'start' | 'healthy' | 'admit';

@@ -1,13 +1,13 @@
 /** Takes one server at a time through the steps of a restart or a rollback. */
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { TimeoutError } from '../../base/core/errors.js';
-import { checkNumber, checkOptions } from '../../base/core/options.js';
-import { reporter, createWarnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
-import { checkClock } from '../../base/core/system.js';
-import { sleep, sleepInBackground } from '../../base/waiting/index.js';
-import { failureFromResult } from './check-results.js';
-import { onFairTimeout } from './fair-timeout.js';
-import type { RestartActions, RestartProgress, RestartStep, RollingRestartOptions } from './restart-options.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { TimeoutError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { reporter, createWarnOnce, type Report, type WarnOnce } from '../../base/core/report.ts';
+import { checkClock } from '../../base/core/system.ts';
+import { sleep, sleepInBackground } from '../../base/waiting/index.ts';
+import { failureFromResult } from './check-results.ts';
+import { onFairTimeout } from './fair-timeout.ts';
+import type { RestartActions, RestartProgress, RestartStep, RollingRestartOptions } from './restart-options.ts';
 
 /** How long a drained server waits for the others to be healthy. Draining a leader can disturb them briefly. */
 const RECHECK_MS = 5000;

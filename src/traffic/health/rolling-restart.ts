@@ -1,12 +1,12 @@
 /** Restarts a group of servers one at a time, without failing requests, and can roll back if a restart fails. */
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
-import { reasonOf } from '../../base/core/reason.js';
-import { checkClock } from '../../base/core/system.js';
-import { checkSignal, holdProcessUntil } from '../../base/waiting/index.js';
-import type { RestartActions, RestartStep, RollingRestartOptions } from './restart-options.js';
-import { RestartRunner, StepError } from './restart-runner.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import { checkClock } from '../../base/core/system.ts';
+import { checkSignal, holdProcessUntil } from '../../base/waiting/index.ts';
+import type { RestartActions, RestartStep, RollingRestartOptions } from './restart-options.ts';
+import { RestartRunner, StepError } from './restart-runner.ts';
 
 const OPTION_KEYS = `noticeMs idleDeadlineMs healthyDeadlineMs stepDeadlineMs settleMs pollMs requireOthers onProgress signal
   clock onError log`;

@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkList } from '../../base/core/options.js';
-import { tryOrUndefined } from '../../base/core/callback-results.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkList } from '../../base/core/options.ts';
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
 
 /** A valid `Host` header: a name, an IPv4 address or a bracketed IPv6 address, with an optional port. */
 const HOST = /^(?:[\w.-]+|\[[\da-f:.]+\])(?::\d{1,5})?$/i;

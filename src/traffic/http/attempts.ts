@@ -1,12 +1,12 @@
 /** The retry rules for HTTP requests, shared by `balancedFetch` and the reverse proxy. */
-import { isQuorateError } from '../../base/core/errors.js';
-import type { Lease } from '../balancer/balancer.js';
-import type { HttpRequest } from '../balancer/keys/http-request.js';
-import { AttemptTracker } from '../balancer/layers/attempts.js';
-import { NoAnswerError, type FailedAttempt } from './errors.js';
-import { mayRepeatCall, parseErrorField } from './failed-calls.js';
-import type { ServerPool } from './server-pool.js';
-import type { ServerLease } from './server.js';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { Lease } from '../balancer/balancer.ts';
+import type { HttpRequest } from '../balancer/keys/http-request.ts';
+import { AttemptTracker } from '../balancer/layers/attempts.ts';
+import { NoAnswerError, type FailedAttempt } from './errors.ts';
+import { mayRepeatCall, parseErrorField } from './failed-calls.ts';
+import type { ServerPool } from './server-pool.ts';
+import type { ServerLease } from './server.ts';
 
 /** The idempotent methods (RFC 9110, section 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);

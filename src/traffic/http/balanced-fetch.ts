@@ -2,28 +2,28 @@
  * Client-side load balancing for `fetch`: picks a server for each request, enforces timeouts, and retries on another
  * server when that is safe.
  */
-import type { ReadyOptions } from '../../io/requests/ready-options.js';
-import { callListeners } from '../../base/core/call-listener.js';
-import { wasNotSent, wasNotSentTo } from '../../base/core/error-meaning.js';
-import { TimeoutError } from '../../base/core/errors.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { causesOf, isResourceExhausted } from '../../base/core/reason.js';
-import { warn, type LogOptions } from '../../base/core/report.js';
-import { Deadlines, holdProcess, unlessAborted, withTimeout } from '../../base/waiting/index.js';
-import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
-import type { HealthCheck } from '../health/health-checks.js';
-import { isRefusal, REFUSAL } from './response-times.js';
-import { ResponseWatcher, discard, FetchAttempt } from './response-watcher.js';
-import { HttpAttempts, isRepeatable } from './attempts.js';
-import { callTimeouts, ERROR_FIELD, isFailure } from './failed-calls.js';
-import { QueueTime } from '../balancer/layers/queue-time.js';
+import type { ReadyOptions } from '../../io/requests/ready-options.ts';
+import { callListeners } from '../../base/core/call-listener.ts';
+import { wasNotSent, wasNotSentTo } from '../../base/core/error-meaning.ts';
+import { TimeoutError } from '../../base/core/errors.ts';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { causesOf, isResourceExhausted } from '../../base/core/reason.ts';
+import { warn, type LogOptions } from '../../base/core/report.ts';
+import { Deadlines, holdProcess, unlessAborted, withTimeout } from '../../base/waiting/index.ts';
+import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.ts';
+import type { HealthCheck } from '../health/health-checks.ts';
+import { isRefusal, REFUSAL } from './response-times.ts';
+import { ResponseWatcher, discard, FetchAttempt } from './response-watcher.ts';
+import { HttpAttempts, isRepeatable } from './attempts.ts';
+import { callTimeouts, ERROR_FIELD, isFailure } from './failed-calls.ts';
+import { QueueTime } from '../balancer/layers/queue-time.ts';
 import {
   fetchTrackingRedirect,
   followsRedirects,
   mustTrackRedirect,
   namesOtherOrigin,
   HIDDEN_REDIRECT_WARNING,
-} from './redirects.js';
+} from './redirects.ts';
 import {
   checkRequest,
   hasBrokenBody,
@@ -31,11 +31,11 @@ import {
   withReplayableBody,
   readRequest,
   type BalancedRequest,
-} from './request.js';
-import { parseOrigin, SERVERS_KEYS, type FixedServers, type ServersOptions } from './server-options.js';
-import { pathChecks, ServerPool } from './server-pool.js';
-import type { ServerStatus, ServerLease } from './server.js';
-import { parseSticky, type StickyBy, type StickyOptions } from './sticky.js';
+} from './request.ts';
+import { parseOrigin, SERVERS_KEYS, type FixedServers, type ServersOptions } from './server-options.ts';
+import { pathChecks, ServerPool } from './server-pool.ts';
+import type { ServerStatus, ServerLease } from './server.ts';
+import { parseSticky, type StickyBy, type StickyOptions } from './sticky.ts';
 
 /** A function that sends requests: the global `fetch`, or one with the same signature. */
 export type Fetch = (input: string | URL | Request, init?: RequestInit) => Promise<Response>;

@@ -1,6 +1,6 @@
-import type { Balancer, Lease } from '../balancer/balancer.js';
-import type { Group } from '../balancer/layers/group.js';
-import { Grouped, isLease } from '../balancer/layers/grouped.js';
+import type { Balancer, Lease } from '../balancer/balancer.ts';
+import type { Group } from '../balancer/layers/group.ts';
+import { Grouped, isLease } from '../balancer/layers/grouped.ts';
 
 /**
  * A balancer that groups servers by priority, and prefers the lowest number. It uses a level only if all preferred

@@ -1,6 +1,6 @@
-import { QuorateError, type Outcome } from '../../base/core/errors.js';
-import { isErrorOf } from '../../base/core/realms.js';
-import { causesOf, reasonOf } from '../../base/core/reason.js';
+import { QuorateError, type Outcome } from '../../base/core/errors.ts';
+import { isErrorOf } from '../../base/core/realms.ts';
+import { causesOf, reasonOf } from '../../base/core/reason.ts';
 
 /** An attempt that failed. */
 export interface FailedAttempt {

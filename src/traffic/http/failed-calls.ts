@@ -2,9 +2,9 @@
  * Lets HTTP balancers and proxies recognise failed RPC calls, so that they can decide whether to retry and whether to
  * blame the server.
  */
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 
 /**
  * The response header in which an RPC server reports an error as `code; outcome`, such as `draining; failed`. The HTTP

@@ -1,5 +1,5 @@
 /** Lets a `fetch`-style handler find the Node.js request behind its `Request`, without importing Node.js modules. */
-import { sharedWeakMap } from '../../base/core/copies.js';
+import { sharedWeakMap } from '../../base/core/copies.ts';
 
 interface Socket {
   readonly remoteAddress?: string | undefined;

@@ -3,10 +3,10 @@
  * not, because the first server may already have processed the request. So `balancedFetch` must know whether a redirect
  * happened.
  */
-import { causesOf } from '../../base/core/reason.js';
-import { discard, type FetchAttempt } from './response-watcher.js';
-import { isRepeatable } from './attempts.js';
-import { inputFor, type BalancedRequest } from './request.js';
+import { causesOf } from '../../base/core/reason.ts';
+import { discard, type FetchAttempt } from './response-watcher.ts';
+import { isRepeatable } from './attempts.ts';
+import { inputFor, type BalancedRequest } from './request.ts';
 
 const REDIRECTS = [301, 302, 303, 307, 308];
 /** Headers that are removed when a redirect turns the request into a GET. */

@@ -2,12 +2,12 @@
  * Validates and copies the arguments of a `balancedFetch` call, so that the same request can be sent to several servers
  * in turn.
  */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptions } from '../../base/core/options.js';
-import { causesOf } from '../../base/core/reason.js';
-import { checkSignal } from '../../base/waiting/index.js';
-import type { RetryableRequest } from './attempts.js';
-import { ReplayableBody } from './replayable-body.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkOptions } from '../../base/core/options.ts';
+import { causesOf } from '../../base/core/reason.ts';
+import { checkSignal } from '../../base/waiting/index.ts';
+import type { RetryableRequest } from './attempts.ts';
+import { ReplayableBody } from './replayable-body.ts';
 
 /** The arguments of a `fetch` call, normalised for use by each attempt. */
 export interface BalancedRequest extends RetryableRequest {

@@ -2,40 +2,40 @@
  * The server pool behind `balancedFetch` and the proxies. It assembles a balancer from the user's options, and keeps
  * its server list up to date.
  */
-import type { ReadyOptions } from '../../io/requests/ready-options.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reasonOf } from '../../base/core/reason.js';
-import { createWarnOnce, type WarnOnce } from '../../base/core/report.js';
-import { checkClock, systemRandom, isWorkerd } from '../../base/core/system.js';
-import { RendezvousHash } from '../../base/hashing/rendezvous.js';
-import { deferred, onAbort, waitAtMost } from '../../base/waiting/index.js';
-import type { Balancer, Lease } from '../balancer/balancer.js';
-import { ConsistentHashing } from '../balancer/consistent-hashing.js';
-import { applyingTo } from '../balancer/endpoints/follow-endpoints.js';
-import { noServersReason, type ApplyList } from '../members/follow-source.js';
-import type { HttpRequest } from '../balancer/keys/http-request.js';
-import { resolveBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.js';
-import { HealthGate } from '../balancer/layers/health-gate.js';
-import { walkLayers } from '../balancer/layers/layer.js';
-import { OutlierEjection } from '../balancer/layers/outlier-ejection.js';
-import { queues, type ServerQueue } from '../balancer/layers/server-queue.js';
-import { SessionTable } from '../balancer/layers/sessions/session-table.js';
-import { isMemberSource } from '../members/member-source.js';
-import { SourceFollower } from '../members/source-follower.js';
-import { replaceNodes } from '../balancer/replace-nodes.js';
-import type { Endpoint } from '../members/endpoint.js';
+import type { ReadyOptions } from '../../io/requests/ready-options.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core/errors.ts';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import { createWarnOnce, type WarnOnce } from '../../base/core/report.ts';
+import { checkClock, systemRandom, isWorkerd } from '../../base/core/system.ts';
+import { RendezvousHash } from '../../base/hashing/rendezvous.ts';
+import { deferred, onAbort, waitAtMost } from '../../base/waiting/index.ts';
+import type { Balancer, Lease } from '../balancer/balancer.ts';
+import { ConsistentHashing } from '../balancer/consistent-hashing.ts';
+import { applyingTo } from '../balancer/endpoints/follow-endpoints.ts';
+import { noServersReason, type ApplyList } from '../members/follow-source.ts';
+import type { HttpRequest } from '../balancer/keys/http-request.ts';
+import { resolveBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.ts';
+import { HealthGate } from '../balancer/layers/health-gate.ts';
+import { walkLayers } from '../balancer/layers/layer.ts';
+import { OutlierEjection } from '../balancer/layers/outlier-ejection.ts';
+import { queues, type ServerQueue } from '../balancer/layers/server-queue.ts';
+import { SessionTable } from '../balancer/layers/sessions/session-table.ts';
+import { isMemberSource } from '../members/member-source.ts';
+import { SourceFollower } from '../members/source-follower.ts';
+import { replaceNodes } from '../balancer/replace-nodes.ts';
+import type { Endpoint } from '../members/endpoint.ts';
 import {
   HealthChecks,
   type HealthCheck,
   type HealthChecksOptions,
   type IsHealthyOptions,
-} from '../health/health-checks.js';
-import type { RetryBudget } from '../resilience/retry-budget.js';
-import { isRepeatable, type RetryableRequest } from './attempts.js';
-import { ByPriority } from './by-priority.js';
-import { underlyingCause, NoServerError } from './errors.js';
+} from '../health/health-checks.ts';
+import type { RetryBudget } from '../resilience/retry-budget.ts';
+import { isRepeatable, type RetryableRequest } from './attempts.ts';
+import { ByPriority } from './by-priority.ts';
+import { underlyingCause, NoServerError } from './errors.ts';
 import {
   parseFixedServers,
   parseOrigin,
@@ -47,12 +47,12 @@ import {
   type ListedServer,
   type ParseName,
   type ServersOptions,
-} from './server-options.js';
-import { ServerSet, ServerLease, type PooledServer, type ServerStatus } from './server.js';
-import { OpenStreams, type CountedLoad } from './open-streams.js';
-import { ResponseTimes } from './response-times.js';
-import { sessionLearner, type LearnSession, type StickySettings } from './sticky.js';
-import { WeightedLeastBusy } from './weighted-least-busy.js';
+} from './server-options.ts';
+import { ServerSet, ServerLease, type PooledServer, type ServerStatus } from './server.ts';
+import { OpenStreams, type CountedLoad } from './open-streams.ts';
+import { ResponseTimes } from './response-times.ts';
+import { sessionLearner, type LearnSession, type StickySettings } from './sticky.ts';
+import { WeightedLeastBusy } from './weighted-least-busy.ts';
 
 interface PoolOptions<Context> extends Omit<ServersOptions, 'balancer' | 'checks'> {
   readonly balancer?: Balancer<Context> | Balancer | undefined;

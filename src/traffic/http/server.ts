@@ -2,16 +2,16 @@
  * The bookkeeping of a `ServerPool`: each server's open requests and counters, and the draining of servers that are
  * taken out of service.
  */
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
-import { deferred, onDeadline, holdProcessUntil, type Deferred } from '../../base/waiting/index.js';
-import type { Balancer, Lease, RequestResult } from '../balancer/balancer.js';
-import { ABORTED } from '../balancer/layers/attempts.js';
-import { DRAINED, setReasons } from '../balancer/reasons.js';
-import type { HealthChecks } from '../health/health-checks.js';
-import { OpenList, type OpenListItem } from './node/open-list.js';
-import type { ListedServer } from './server-options.js';
-import type { CountedLoad } from './open-streams.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError, TimeoutError } from '../../base/core/errors.ts';
+import { deferred, onDeadline, holdProcessUntil, type Deferred } from '../../base/waiting/index.ts';
+import type { Balancer, Lease, RequestResult } from '../balancer/balancer.ts';
+import { ABORTED } from '../balancer/layers/attempts.ts';
+import { DRAINED, setReasons } from '../balancer/reasons.ts';
+import type { HealthChecks } from '../health/health-checks.ts';
+import { OpenList, type OpenListItem } from './node/open-list.ts';
+import type { ListedServer } from './server-options.ts';
+import type { CountedLoad } from './open-streams.ts';
 
 /** The maximum number of removed servers whose URLs are remembered, so that `drain` still accepts them. */
 const MAX_REMOVED = 1000;

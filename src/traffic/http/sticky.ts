@@ -1,9 +1,9 @@
 /** Sticky sessions that a pool keeps in a table: their options, and the ids that servers issue. */
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkBoolean, checkOptionKeys, pickOptions } from '../../base/core/options.js';
-import type { LogOptions } from '../../base/core/report.js';
-import { cookieKey, cookiePairs, headerKey, type HttpRequest } from '../balancer/keys/http-request.js';
-import type { SessionTable, SessionTableOptions } from '../balancer/layers/sessions/session-table.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { checkBoolean, checkOptionKeys, pickOptions } from '../../base/core/options.ts';
+import type { LogOptions } from '../../base/core/report.ts';
+import { cookieKey, cookiePairs, headerKey, type HttpRequest } from '../balancer/keys/http-request.ts';
+import type { SessionTable, SessionTableOptions } from '../balancer/layers/sessions/session-table.ts';
 
 /** The header or cookie that identifies a session. Requests with the same value go to the same server. */
 export type StickyBy =

@@ -1,10 +1,10 @@
-import { sum } from '../../base/core/arithmetic.js';
-import { observeLease, type Lease, type NodesLike } from '../balancer/balancer.js';
-import { candidatesOf, pickByCredit } from '../balancer/candidates.js';
-import { hasEqualWeights, type Member } from '../balancer/members.js';
-import { NginxLeastConnections, type SmoothMember } from '../balancer/nginx-least-connections.js';
-import type { CountedLoad, OpenStreams } from './open-streams.js';
-import type { ResponseTimes } from './response-times.js';
+import { sum } from '../../base/core/arithmetic.ts';
+import { observeLease, type Lease, type NodesLike } from '../balancer/balancer.ts';
+import { candidatesOf, pickByCredit } from '../balancer/candidates.ts';
+import { hasEqualWeights, type Member } from '../balancer/members.ts';
+import { NginxLeastConnections, type SmoothMember } from '../balancer/nginx-least-connections.ts';
+import type { CountedLoad, OpenStreams } from './open-streams.ts';
+import type { ResponseTimes } from './response-times.ts';
 
 /**
  * The server that round robin chose counts as overloaded if its load per unit of weight is more than this many times

@@ -1,14 +1,14 @@
 /** A minimal client of the Kubernetes API server: single requests and watches, with timeouts and token renewal. */
-import type { Clock } from '../../base/core/clock.js';
-import { wasNotSent } from '../../base/core/error-meaning.js';
-import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError, QuorateError } from '../../base/core/errors.js';
-import { tryParseJson } from '../../base/core/json.js';
-import { reasonOf } from '../../base/core/reason.js';
-import { parseRetryAfter } from '../../base/core/system.js';
-import { checkSignal, markAsBackground, onDeadline, withAnySignal, withTimeout } from '../../base/waiting/index.js';
-import { parseObject, readLines, readWhole, type JsonFields } from './responses.js';
-import { describeCall, METHODS, pathOf, type ApiCall } from './calls.js';
-import { errorOfResponse } from './errors.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { wasNotSent } from '../../base/core/error-meaning.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError, QuorateError } from '../../base/core/errors.ts';
+import { tryParseJson } from '../../base/core/json.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import { parseRetryAfter } from '../../base/core/system.ts';
+import { checkSignal, markAsBackground, onDeadline, withAnySignal, withTimeout } from '../../base/waiting/index.ts';
+import { parseObject, readLines, readWhole, type JsonFields } from './responses.ts';
+import { describeCall, METHODS, pathOf, type ApiCall } from './calls.ts';
+import { errorOfResponse } from './errors.ts';
 
 /** The client's bearer token, and the certificate authority that verifies the server. */
 export interface Credentials {

@@ -1,17 +1,17 @@
 /** Service discovery on Kubernetes: watches the EndpointSlices of a Service, and yields the addresses of its pods. */
-import type { Follower } from '../../base/waiting/feed.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
-import { systemRandom } from '../../base/core/system.js';
-import { Feed, onAbort } from '../../base/waiting/index.js';
-import type { EndpointSource } from '../members/member-source.js';
-import type { Endpoint } from '../members/endpoint.js';
-import { viewFor } from '../members/sources.js';
-import { checkLabel } from './calls.js';
-import { checkClient, type KubernetesClient } from './client.js';
-import { ListWatch } from './list-watch.js';
-import { EndpointSlices, type ResolvedService, type ServiceSelector } from './slices.js';
+import type { Follower } from '../../base/waiting/feed.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { systemRandom } from '../../base/core/system.ts';
+import { Feed, onAbort } from '../../base/waiting/index.ts';
+import type { EndpointSource } from '../members/member-source.ts';
+import type { Endpoint } from '../members/endpoint.ts';
+import { viewFor } from '../members/sources.ts';
+import { checkLabel } from './calls.ts';
+import { checkClient, type KubernetesClient } from './client.ts';
+import { ListWatch } from './list-watch.ts';
+import { EndpointSlices, type ResolvedService, type ServiceSelector } from './slices.ts';
 
 /** Options of {@link kubernetesEndpoints}. */
 export interface KubernetesEndpointsOptions extends ReportOptions {

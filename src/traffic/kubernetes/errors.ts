@@ -1,8 +1,8 @@
-import type { ErrorCode } from '../../base/core/error-table.js';
-import { QuorateError, type Outcome } from '../../base/core/errors.js';
-import { parseWaitMs } from '../../base/core/reason.js';
-import { fieldsOf } from './responses.js';
-import { describeCall, type ApiCall } from './calls.js';
+import type { ErrorCode } from '../../base/core/error-table.ts';
+import { QuorateError, type Outcome } from '../../base/core/errors.ts';
+import { parseWaitMs } from '../../base/core/reason.ts';
+import { fieldsOf } from './responses.ts';
+import { describeCall, type ApiCall } from './calls.ts';
 
 /**
  * The API server answered with an error. The message quotes the server's answer.

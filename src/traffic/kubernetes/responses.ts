@@ -1,9 +1,9 @@
 /** Reads and parses the response bodies of the Kubernetes API server, with a size limit. */
-import { ByteCollector } from '../../base/core/body.js';
-import { MalformedError, QuorateError } from '../../base/core/errors.js';
-import { tryParseJson } from '../../base/core/json.js';
-import { decoder } from '../../base/core/utf8.js';
-import { describeCall, type ApiCall } from './calls.js';
+import { ByteCollector } from '../../base/core/body.ts';
+import { MalformedError, QuorateError } from '../../base/core/errors.ts';
+import { tryParseJson } from '../../base/core/json.ts';
+import { decoder } from '../../base/core/utf8.ts';
+import { describeCall, type ApiCall } from './calls.ts';
 
 /** An unvalidated JSON object from the server. */
 export type JsonFields = Readonly<Record<string, unknown>>;

@@ -1,10 +1,10 @@
 /** Converts the EndpointSlices of a Kubernetes Service, each of which lists some of its pods, into one server list. */
-import { formatAddress } from '../../base/core/address.js';
-import { describeValue, MalformedError, QuorateError } from '../../base/core/errors.js';
-import type { Endpoint } from '../members/endpoint.js';
-import { fieldsOf, type JsonFields } from './responses.js';
-import type { ObjectCache } from './list-watch.js';
-import { choosePort, portNumberIn, describePortProblem, type SlicePort } from './ports.js';
+import { formatAddress } from '../../base/core/address.ts';
+import { describeValue, MalformedError, QuorateError } from '../../base/core/errors.ts';
+import type { Endpoint } from '../members/endpoint.ts';
+import { fieldsOf, type JsonFields } from './responses.ts';
+import type { ObjectCache } from './list-watch.ts';
+import { choosePort, portNumberIn, describePortProblem, type SlicePort } from './ports.ts';
 
 /** The options that select a Service's servers. */
 export interface ServiceSelector {

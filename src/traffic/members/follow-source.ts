@@ -1,10 +1,10 @@
 /** Reads a source of members: validates each list, and hands the good ones to the part that follows the source. */
-import { describeValue, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { reasonOf } from '../../base/core/reason.js';
-import { resolveOnError, reporterLite, type Report, type ReportOptions } from '../../base/core/report.js';
-import type { Follower } from '../../base/waiting/feed.js';
-import { checkSignal, unlessAborted, type Feed } from '../../base/waiting/index.js';
-import type { Endpoint } from './endpoint.js';
+import { describeValue, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import { resolveOnError, reporterLite, type Report, type ReportOptions } from '../../base/core/report.ts';
+import type { Follower } from '../../base/waiting/feed.ts';
+import { checkSignal, unlessAborted, type Feed } from '../../base/waiting/index.ts';
+import type { Endpoint } from './endpoint.ts';
 
 /** The default limit on the entries of a list. */
 export const MAX_NODES = 65_536;

@@ -1,14 +1,14 @@
 /** The member list of a group without consensus: CRDT replicas, a fleet cache, a causal broadcast or heartbeats. */
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { listMembers, type FixedMembers, type ListedMember } from '../../base/core/members.js';
-import { checkNodeId, isNodeId, type NodeId } from '../../base/core/node-id.js';
-import type { ReportOptions } from '../../base/core/report.js';
-import type { Transport } from '../../base/core/transport.js';
-import { MemberAddresses } from '../../io/driver/member-addresses.js';
-import type { Endpoint } from './endpoint.js';
-import { noServersReason, type ApplyList } from './follow-source.js';
-import type { MemberSource } from './member-source.js';
-import { SourceFollower } from './source-follower.js';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { listMembers, type FixedMembers, type ListedMember } from '../../base/core/members.ts';
+import { checkNodeId, isNodeId, type NodeId } from '../../base/core/node-id.ts';
+import type { ReportOptions } from '../../base/core/report.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { MemberAddresses } from '../../io/driver/member-addresses.ts';
+import type { Endpoint } from './endpoint.ts';
+import { noServersReason, type ApplyList } from './follow-source.ts';
+import type { MemberSource } from './member-source.ts';
+import { SourceFollower } from './source-follower.ts';
 
 interface MemberListOptions {
   /** Names the part in errors. */

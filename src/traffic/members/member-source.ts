@@ -1,6 +1,6 @@
-import type { FixedMembers } from '../../base/core/members.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Endpoint } from './endpoint.js';
+import type { FixedMembers } from '../../base/core/members.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Endpoint } from './endpoint.ts';
 
 /**
  * The members of a group, or the servers of a client, in one of three forms:

@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.js';
-import { systemClock } from '../../base/core/system.js';
-import { deferred, waitAtMost } from '../../base/waiting/index.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { systemClock } from '../../base/core/system.ts';
+import { deferred, waitAtMost } from '../../base/waiting/index.ts';
 
 /** How long a closing member waits for its peers to confirm its changes. */
 const CONFIRM_TIMEOUT_MS = 3000;

@@ -1,10 +1,10 @@
-import type { Clock } from '../../base/core/clock.js';
-import { ClosedError, QuorateError } from '../../base/core/errors.js';
-import type { Report, ReportOptions } from '../../base/core/report.js';
-import { checkReadyOptions, type ReadyOptions } from '../../io/requests/ready-options.js';
-import { followSource, noServersReason, sourceReporter, type ApplyList, type FollowRules } from './follow-source.js';
-import type { MemberSource } from './member-source.js';
-import { PeerWaits } from './peer-waits.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { ClosedError, QuorateError } from '../../base/core/errors.ts';
+import type { Report, ReportOptions } from '../../base/core/report.ts';
+import { checkReadyOptions, type ReadyOptions } from '../../io/requests/ready-options.ts';
+import { followSource, noServersReason, sourceReporter, type ApplyList, type FollowRules } from './follow-source.ts';
+import type { MemberSource } from './member-source.ts';
+import { PeerWaits } from './peer-waits.ts';
 
 interface FollowerRules<List> extends Omit<FollowRules<List>, 'signal' | 'onError'> {
   /** Called with each error of the source or its lists. Returns `true` if the error needs no report. */

@@ -1,8 +1,8 @@
-import { ignoreRejection } from '../../base/core/callback-results.js';
-import type { Follower } from '../../base/waiting/feed.js';
-import { checkSignal, Feed } from '../../base/waiting/index.js';
-import type { Endpoint } from './endpoint.js';
-import type { EndpointSource, SourceOptions } from './member-source.js';
+import { ignoreRejection } from '../../base/core/callback-results.ts';
+import type { Follower } from '../../base/waiting/feed.ts';
+import { checkSignal, Feed } from '../../base/waiting/index.ts';
+import type { Endpoint } from './endpoint.ts';
+import type { EndpointSource, SourceOptions } from './member-source.ts';
 
 /** The open sources of a part that publishes its members. They end with the part. */
 export class Sources {

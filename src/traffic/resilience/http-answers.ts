@@ -2,12 +2,12 @@
  * Lets resilience policies recognise HTTP failures, whether a task returns a failed `Response` or its HTTP client
  * throws.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.js';
-import { causesOf, retryAfterOf } from '../../base/core/reason.js';
-import { warnOnce } from '../../base/core/report.js';
-import { isErrorResponse, isPolicyFailure } from '../../base/core/response.js';
-import { parseRetryAfter } from '../../base/core/system.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.ts';
+import { causesOf, retryAfterOf } from '../../base/core/reason.ts';
+import { warnOnce } from '../../base/core/report.ts';
+import { isErrorResponse, isPolicyFailure } from '../../base/core/response.ts';
+import { parseRetryAfter } from '../../base/core/system.ts';
 
 /** The fields used from a `Response`, including responses from `undici` and `node-fetch`. */
 interface HttpResponse {

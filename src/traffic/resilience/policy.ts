@@ -1,6 +1,6 @@
-import { brand, QuorateError } from '../../base/core/errors.js';
-import { checkOptionKeysLite } from '../../base/core/options.js';
-import { checkSignal } from '../../base/waiting/index.js';
+import { brand, QuorateError } from '../../base/core/errors.ts';
+import { checkOptionKeysLite } from '../../base/core/options.ts';
+import { checkSignal } from '../../base/waiting/index.ts';
 
 /**
  * The function that a policy runs. Pass its `signal` argument on, for instance to `fetch`. The signal aborts when the

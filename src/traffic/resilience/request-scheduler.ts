@@ -1,10 +1,10 @@
-import type { Clock } from '../../base/core/clock.js';
-import { OverloadedError } from '../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkClock } from '../../base/core/system.js';
-import { holdRequest } from '../../base/waiting/index.js';
-import { queuedSignalOf, type Policy, type Task, type WaitOptions } from './policy.js';
-import { WaitingQueue } from './waiting-queue.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { OverloadedError } from '../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkClock } from '../../base/core/system.ts';
+import { holdRequest } from '../../base/waiting/index.ts';
+import { queuedSignalOf, type Policy, type Task, type WaitOptions } from './policy.ts';
+import { WaitingQueue } from './waiting-queue.ts';
 
 /** Options of {@link RequestScheduler}. */
 export interface RequestSchedulerOptions {

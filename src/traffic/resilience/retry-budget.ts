@@ -1,7 +1,7 @@
-import { checkAtLeast, checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { numberSource } from '../../base/core/callback-results.js';
-import { systemNow } from '../../base/core/system.js';
-import { TimeWindow } from './breaker/outcome-window.js';
+import { checkAtLeast, checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { numberSource } from '../../base/core/callback-results.ts';
+import { systemNow } from '../../base/core/system.ts';
+import { TimeWindow } from './breaker/outcome-window.ts';
 
 /** Options of {@link RetryBudget}. */
 export interface RetryBudgetOptions {

@@ -1,12 +1,12 @@
-import type { Clock } from '../../base/core/clock.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { ignoreRejection, numberSource } from '../../base/core/callback-results.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
-import { onAbort } from '../../base/waiting/index.js';
-import { TimeWindow } from './breaker/outcome-window.js';
-import { responseFailureOf, tryClassify } from './http-answers.js';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.js';
-import { isOutOfTime, verdictOf, type Verdict } from './verdict.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { ignoreRejection, numberSource } from '../../base/core/callback-results.ts';
+import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { onAbort } from '../../base/waiting/index.ts';
+import { TimeWindow } from './breaker/outcome-window.ts';
+import { responseFailureOf, tryClassify } from './http-answers.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.ts';
+import { isOutOfTime, verdictOf, type Verdict } from './verdict.ts';
 
 /** Options of {@link AdaptiveThrottle}. */
 export interface AdaptiveThrottleOptions {

@@ -2,11 +2,11 @@
  * Classifies errors for the resilience policies: whether the caller or the server is at fault, and whether a retry
  * could help.
  */
-import { CUSTOM_CODE, hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
-import { isInterruption } from '../../base/core/network-errors.js';
-import { isDefiniteRefusal } from '../../base/core/outcome.js';
-import { causesOf, isResourceExhausted } from '../../base/core/reason.js';
-import { ReturnedFailure, statusOf } from './http-answers.js';
+import { CUSTOM_CODE, hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.ts';
+import { isInterruption } from '../../base/core/network-errors.ts';
+import { isDefiniteRefusal } from '../../base/core/outcome.ts';
+import { causesOf, isResourceExhausted } from '../../base/core/reason.ts';
+import { ReturnedFailure, statusOf } from './http-answers.ts';
 
 /** Whether an error counts as a failure of the service or is ignored. */
 export type Verdict = 'failed' | 'ignored';

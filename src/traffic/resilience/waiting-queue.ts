@@ -1,10 +1,10 @@
-import { rejectWithCallerStack } from '../../base/core/caller-stack.js';
-import { LinkedMap } from '../../base/collections/linked-map.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
-import { checkNumber } from '../../base/core/options.js';
-import { checkSignal, Deadlines, watchTimeout } from '../../base/waiting/index.js';
-import type { WaitOptions } from './policy.js';
+import { rejectWithCallerStack } from '../../base/core/caller-stack.ts';
+import { LinkedMap } from '../../base/collections/linked-map.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.ts';
+import { checkNumber } from '../../base/core/options.ts';
+import { checkSignal, Deadlines, watchTimeout } from '../../base/waiting/index.ts';
+import type { WaitOptions } from './policy.ts';
 
 /** How many priorities there are: 0 to 7. */
 const PRIORITIES = 8;

@@ -1,6 +1,6 @@
-import { isInstance, sharedSymbol } from '../../base/core/copies.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import type { TimeLimit } from './calls/time-limit.js';
+import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import type { TimeLimit } from './calls/time-limit.ts';
 import {
   CheckedOptions,
   queuedSignalOf,
@@ -9,7 +9,7 @@ import {
   type Policy,
   type PolicyKind,
   type Task,
-} from './policy.js';
+} from './policy.ts';
 
 /**
  * The policies are in an order in which one policy keeps another from working. Code `policy-order`. The message gives

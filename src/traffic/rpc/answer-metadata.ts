@@ -1,6 +1,6 @@
-import { isInstance } from '../../base/core/copies.js';
-import { ServedCall, type CallContext } from './call-context.js';
-import { checkEntry, type AnswerMetadata } from './metadata.js';
+import { isInstance } from '../../base/core/copies.ts';
+import { ServedCall, type CallContext } from './call-context.ts';
+import { checkEntry, type AnswerMetadata } from './metadata.ts';
 
 /**
  * Returns the response metadata of a call, for a handler or middleware to fill in:

@@ -2,24 +2,24 @@
  * The client side of one RPC call: picks a server, and retries or hedges the call. An error's `outcome` is `failed` if
  * the call certainly had no effect, and otherwise `unknown`.
  */
-import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.js';
-import type { Clock } from '../../base/core/clock.js';
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
-import { retryAfterOf } from '../../base/core/reason.js';
-import type { WarnOnce } from '../../base/core/report.js';
-import type { Waiter } from '../../io/requests/request.js';
-import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.js';
-import { AttemptTracker, type RetryPlan, type Send } from '../balancer/layers/attempts.js';
-import { Hedge } from '../balancer/layers/hedge.js';
-import { QueueTime } from '../balancer/layers/queue-time.js';
-import { isApplicationError, mayRepeatCall } from '../http/failed-calls.js';
-import type { RetryBudget } from '../resilience/retry-budget.js';
-import { isCallersMistake } from '../resilience/verdict.js';
-import { markCallError } from './errors.js';
-import type { OutgoingCall } from './outgoing-call.js';
+import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
+import { retryAfterOf } from '../../base/core/reason.ts';
+import type { WarnOnce } from '../../base/core/report.ts';
+import type { Waiter } from '../../io/requests/request.ts';
+import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.ts';
+import { AttemptTracker, type RetryPlan, type Send } from '../balancer/layers/attempts.ts';
+import { Hedge } from '../balancer/layers/hedge.ts';
+import { QueueTime } from '../balancer/layers/queue-time.ts';
+import { isApplicationError, mayRepeatCall } from '../http/failed-calls.ts';
+import type { RetryBudget } from '../resilience/retry-budget.ts';
+import { isCallersMistake } from '../resilience/verdict.ts';
+import { markCallError } from './errors.ts';
+import type { OutgoingCall } from './outgoing-call.ts';
 
 /**
  * A balancer of any kind for an RPC client. The client passes the call's `key` option to the balancer as the context of

@@ -1,19 +1,19 @@
 /** The context that an RPC handler receives with each call: its caller, metadata, deadline and abort signal. */
-import { callListeners } from '../../base/core/call-listener.js';
-import type { Cancel } from '../../base/core/clock.js';
-import type { Codec } from '../../base/core/codec.js';
-import { sharedSymbol } from '../../base/core/copies.js';
-import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
-import { isNativePromise } from '../../base/core/realms.js';
-import { warnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import { after, onAbort } from '../../base/waiting/index.js';
-import { encodeMessage, type MethodCodecs } from './codecs.js';
-import type { StreamKind } from './contract.js';
-import { cancelledError, isCallError, markIncomingError } from './errors.js';
-import { parseMetadata, type AnswerMetadata, type Metadata } from './metadata.js';
-import type { Call, CallEndListener, ObservableCall } from './middleware.js';
-import type { OpenCalls } from './open-calls.js';
+import { callListeners } from '../../base/core/call-listener.ts';
+import type { Cancel } from '../../base/core/clock.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import { sharedSymbol } from '../../base/core/copies.ts';
+import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.ts';
+import { isNativePromise } from '../../base/core/realms.ts';
+import { warnOnce, type Report, type WarnOnce } from '../../base/core/report.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import { after, onAbort } from '../../base/waiting/index.ts';
+import { encodeMessage, type MethodCodecs } from './codecs.ts';
+import type { StreamKind } from './contract.ts';
+import { cancelledError, isCallError, markIncomingError } from './errors.ts';
+import { parseMetadata, type AnswerMetadata, type Metadata } from './metadata.ts';
+import type { Call, CallEndListener, ObservableCall } from './middleware.ts';
+import type { OpenCalls } from './open-calls.ts';
 
 /** Information about the call that a handler is serving. Pass it to nested calls: `{ within: context }`. */
 export interface CallContext extends Call {

@@ -1,12 +1,12 @@
-import { checkLiveList, checkNumber } from '../../base/core/options.js';
-import { createWarnOnce } from '../../base/core/report.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
-import { resolveBudget } from '../balancer/layers/attempts.js';
-import { TwoChoicesByWeight } from '../balancer/power-of-two-choices.js';
-import type { AttemptsOptions } from './attempts.js';
-import type { RpcClientOptions } from './client.js';
-import { checkCodecs, type CallCodec } from './codecs.js';
-import type { ClientSettings } from './service-client.js';
+import { checkLiveList, checkNumber } from '../../base/core/options.ts';
+import { createWarnOnce } from '../../base/core/report.ts';
+import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { resolveBudget } from '../balancer/layers/attempts.ts';
+import { TwoChoicesByWeight } from '../balancer/power-of-two-choices.ts';
+import type { AttemptsOptions } from './attempts.ts';
+import type { RpcClientOptions } from './client.ts';
+import { checkCodecs, type CallCodec } from './codecs.ts';
+import type { ClientSettings } from './service-client.ts';
 
 /** The validated options that all load-balancing clients share. */
 export interface ResolvedClientOptions

@@ -1,23 +1,23 @@
-import type { Clock } from '../../base/core/clock.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import type { LogOptions } from '../../base/core/report.js';
-import type { Transport } from '../../base/core/transport.js';
-import type { ReadyOptions } from '../../io/requests/ready-options.js';
-import type { Members } from '../members/member-source.js';
-import type { RetryBudget } from '../resilience/retry-budget.js';
-import { Attempts, type AnyBalancer } from './attempts.js';
-import { checkClientOptions } from './client-options.js';
-import { preferredCodecs, type CallCodec } from './codecs.js';
-import type { Methods, ServiceDefinition } from './contract.js';
-import { Endpoint } from './endpoint.js';
-import { LoopbackSender } from './loopback-sender.js';
-import type { Middleware } from './middleware.js';
-import type { OutgoingCall } from './outgoing-call.js';
-import { ServerProbe } from './server-probe.js';
-import { RpcServerList, type RpcServers } from './servers.js';
-import { serviceClient, type ClientSettings, type ServiceClient } from './service-client.js';
-import { TransportAddresses, TransportSender } from './transport-sender.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import type { LogOptions } from '../../base/core/report.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import type { ReadyOptions } from '../../io/requests/ready-options.ts';
+import type { Members } from '../members/member-source.ts';
+import type { RetryBudget } from '../resilience/retry-budget.ts';
+import { Attempts, type AnyBalancer } from './attempts.ts';
+import { checkClientOptions } from './client-options.ts';
+import { preferredCodecs, type CallCodec } from './codecs.ts';
+import type { Methods, ServiceDefinition } from './contract.ts';
+import { Endpoint } from './endpoint.ts';
+import { LoopbackSender } from './loopback-sender.ts';
+import type { Middleware } from './middleware.ts';
+import type { OutgoingCall } from './outgoing-call.ts';
+import { ServerProbe } from './server-probe.ts';
+import { RpcServerList, type RpcServers } from './servers.ts';
+import { serviceClient, type ClientSettings, type ServiceClient } from './service-client.ts';
+import { TransportAddresses, TransportSender } from './transport-sender.ts';
 
 /** Options of {@link rpcClient}. */
 export interface RpcClientOptions extends LogOptions {

@@ -1,14 +1,14 @@
-import { isBytes } from '../../base/core/bytes.js';
-import type { Codec } from '../../base/core/codec.js';
-import { InvalidOptionError, isQuorateError, MalformedError } from '../../base/core/errors.js';
-import { checkLiveList } from '../../base/core/options.js';
-import { reasonOf } from '../../base/core/reason.js';
-import { redirectWarnings, type WarnOnce } from '../../base/core/report.js';
-import { RequestError } from '../../io/requests/request.js';
-import { notEncodable } from './errors.js';
-import { json } from './json.js';
-import type { ServiceMethod } from './protobuf/reflected.js';
-import { messagePack } from './lone-surrogates.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import { InvalidOptionError, isQuorateError, MalformedError } from '../../base/core/errors.ts';
+import { checkLiveList } from '../../base/core/options.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import { redirectWarnings, type WarnOnce } from '../../base/core/report.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import { notEncodable } from './errors.ts';
+import { json } from './json.ts';
+import type { ServiceMethod } from './protobuf/reflected.ts';
+import { messagePack } from './lone-surrogates.ts';
 
 /** Encodes the inputs and outputs of calls as bytes, as {@link protobufCodec} does. */
 export interface CallCodec {

@@ -3,12 +3,12 @@
  * Standard Schema does not list its fields, so they are found by watching which fields it reads, and by parsing again
  * with fields removed. Frozen for compatibility: `parseOutput: 'server'` replaces it.
  */
-import { isBytes } from '../../base/core/bytes.js';
-import { isDate } from '../../base/core/date.js';
-import { isMap, isSet } from '../../base/core/realms.js';
-import { describeIssues, type SchemaResult } from '../../base/core/standard-schema.js';
-import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.js';
-import { typeOf } from '../../base/core/json-loss.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import { isDate } from '../../base/core/date.ts';
+import { isMap, isSet } from '../../base/core/realms.ts';
+import { describeIssues, type SchemaResult } from '../../base/core/standard-schema.ts';
+import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.ts';
+import { typeOf } from '../../base/core/json-loss.ts';
 
 type Fields = Record<string, unknown>;
 

@@ -2,9 +2,9 @@
  * Service contracts: `defineService` and `method` describe an RPC service with schemas, against which inputs and
  * outputs are validated.
  */
-import { shared } from '../../base/core/copies.js';
-import { InvalidOptionError, type Outcome } from '../../base/core/errors.js';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
+import { shared } from '../../base/core/copies.ts';
+import { InvalidOptionError, type Outcome } from '../../base/core/errors.ts';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.ts';
 import {
   checkSchema,
   describeIssues,
@@ -13,11 +13,11 @@ import {
   type SchemaOutput,
   type SchemaResult,
   type StandardSchema,
-} from '../../base/core/standard-schema.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import { RequestError } from '../../io/requests/request.js';
-import type { CallCodec } from './codecs.js';
-import { markIncomingError } from './errors.js';
+} from '../../base/core/standard-schema.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import type { CallCodec } from './codecs.ts';
+import { markIncomingError } from './errors.ts';
 
 /** A schema of any input and output type, such as one from zod or from `type`. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no narrower type accepts every schema

@@ -2,21 +2,21 @@
  * Connects RPC to a transport: routes incoming calls to the RPC server, and carries the outgoing calls of clients on
  * the same channel.
  */
-import type { Clock } from '../../base/core/clock.js';
-import { sharedWeakMap } from '../../base/core/copies.js';
-import { MalformedError, QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkOptions } from '../../base/core/options.js';
-import type { Transport } from '../../base/core/transport.js';
-import { ChannelRequests, RequestError } from '../../io/requests/request.js';
-import { replyDroppedEnvelope, type RequestContext } from '../../io/requests/serve.js';
-import type { Deliver, ServedCall } from './call-context.js';
-import { notEncodable } from './errors.js';
-import type { RpcServer } from './server.js';
-import { Streams } from './streams/streams.js';
-import { WaitingReplies, type UnsentReason } from './waiting-replies.js';
-import { checkSurrogates } from './lone-surrogates.js';
-import { parseHead } from './wire.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { sharedWeakMap } from '../../base/core/copies.ts';
+import { MalformedError, QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkOptions } from '../../base/core/options.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { ChannelRequests, RequestError } from '../../io/requests/request.ts';
+import { replyDroppedEnvelope, type RequestContext } from '../../io/requests/serve.ts';
+import type { Deliver, ServedCall } from './call-context.ts';
+import { notEncodable } from './errors.ts';
+import type { RpcServer } from './server.ts';
+import { Streams } from './streams/streams.ts';
+import { WaitingReplies, type UnsentReason } from './waiting-replies.ts';
+import { checkSurrogates } from './lone-surrogates.ts';
+import { parseHead } from './wire.ts';
 
 /** The name of the transport channel that carries all RPC calls. */
 const CHANNEL = 'rpc';

@@ -2,10 +2,10 @@
  * Converts the errors of RPC handlers into the errors that callers receive. An error's `outcome` is `failed` if the
  * call certainly had no effect, and otherwise `unknown`.
  */
-import { sharedSymbol } from '../../base/core/copies.js';
-import { meaningOf } from '../../base/core/error-meaning.js';
-import { ERRORS } from '../../base/core/error-table.js';
-import { hasBrand, isQuorateError, type Outcome, type QuorateError } from '../../base/core/errors.js';
+import { sharedSymbol } from '../../base/core/copies.ts';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import { ERRORS } from '../../base/core/error-table.ts';
+import { hasBrand, isQuorateError, type Outcome, type QuorateError } from '../../base/core/errors.ts';
 import {
   afterUserCode,
   isCallResult,
@@ -15,9 +15,9 @@ import {
   markRefusal,
   refusalField,
   withUnknownOutcome,
-} from '../../base/core/outcome.js';
-import { reasonOf, retryAfterOf } from '../../base/core/reason.js';
-import { RequestError } from '../../io/requests/request.js';
+} from '../../base/core/outcome.ts';
+import { reasonOf, retryAfterOf } from '../../base/core/reason.ts';
+import { RequestError } from '../../io/requests/request.ts';
 
 /** Marks the errors of outgoing calls. Both marks are properties, so that `withUnknownOutcome` copies them. */
 const OUTGOING = /* @__PURE__ */ sharedSymbol('outgoingCallError');

@@ -5,7 +5,7 @@
  * announces support in the call's metadata; other clients get `null`. With `parseOutput: 'server'`, a wrapper also
  * marks an output that the server has already parsed with its schema, so that the client does not parse it again.
  */
-import type { Call } from './middleware.js';
+import type { Call } from './middleware.ts';
 
 /** The metadata key, and the only key of a wrapper. */
 const EXACT_MARKER_KEY = 'quorate-exact';

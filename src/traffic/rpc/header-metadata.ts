@@ -1,8 +1,8 @@
 /** Converts between RPC metadata and HTTP headers, for gRPC, Connect and plain HTTP. */
-import { reasonOf } from '../../base/core/reason.js';
-import { warnOnce } from '../../base/core/report.js';
-import { notEncodable } from './errors.js';
-import { formatMetadata, warnOfDropped, type Metadata } from './metadata.js';
+import { reasonOf } from '../../base/core/reason.ts';
+import { warnOnce } from '../../base/core/report.ts';
+import { notEncodable } from './errors.ts';
+import { formatMetadata, warnOfDropped, type Metadata } from './metadata.ts';
 
 /**
  * Protocol and hop-by-hop headers, which are not metadata. They can appear when a handler forwards all its incoming

@@ -1,21 +1,21 @@
-import { crc32 } from '../../base/core/crc32.js';
-import { TimeoutError, type QuorateError } from '../../base/core/errors.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
-import { redirectWarnings, type Report } from '../../base/core/report.js';
-import { Interruptible } from '../../base/waiting/index.js';
-import { RequestError } from '../../io/requests/request.js';
-import { SMALL_BYTES } from './budget.js';
-import type { ArrivedCall, Deliver, ServedStreams } from './call-context.js';
-import { encodeMessage, type MethodCodecs } from './codecs.js';
-import { streamsOutput, type StreamKind } from './contract.js';
-import { notEncodable } from './errors.js';
-import { decodeInput } from './input-decoding.js';
-import { isPlainJson } from './json.js';
-import { buffersFullError, InputQuota, type MessageMemory } from './memory.js';
-import type { MessageReader } from './message-reader.js';
-import { warnOfDropped, type AnswerMetadata, type Metadata } from './metadata.js';
-import type { RpcServer } from './server.js';
-import { sendEach } from './streams/send-each.js';
+import { crc32 } from '../../base/core/crc32.ts';
+import { TimeoutError, type QuorateError } from '../../base/core/errors.ts';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
+import { redirectWarnings, type Report } from '../../base/core/report.ts';
+import { Interruptible } from '../../base/waiting/index.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import { SMALL_BYTES } from './budget.ts';
+import type { ArrivedCall, Deliver, ServedStreams } from './call-context.ts';
+import { encodeMessage, type MethodCodecs } from './codecs.ts';
+import { streamsOutput, type StreamKind } from './contract.ts';
+import { notEncodable } from './errors.ts';
+import { decodeInput } from './input-decoding.ts';
+import { isPlainJson } from './json.ts';
+import { buffersFullError, InputQuota, type MessageMemory } from './memory.ts';
+import type { MessageReader } from './message-reader.ts';
+import { warnOfDropped, type AnswerMetadata, type Metadata } from './metadata.ts';
+import type { RpcServer } from './server.ts';
+import { sendEach } from './streams/send-each.ts';
 
 /** The resources that all calls of a gRPC server or an HTTP handler share. */
 export interface ServerResources {

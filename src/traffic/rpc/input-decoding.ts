@@ -1,12 +1,12 @@
 /** Decodes the inputs of a server, and refuses those whose values would not fit into the heap. */
-import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { isBytes } from '../../base/core/bytes.js';
-import type { Codec } from '../../base/core/codec.js';
-import { SMALL_BYTES } from './budget.js';
-import { decodeValue } from './codecs.js';
-import { availableHeapBytes, HeapQuota, OBJECT_BYTES } from './heap-quota.js';
-import { isPlainJson } from './json.js';
-import { messagePack } from './lone-surrogates.js';
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
+import { isBytes } from '../../base/core/bytes.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import { SMALL_BYTES } from './budget.ts';
+import { decodeValue } from './codecs.ts';
+import { availableHeapBytes, HeapQuota, OBJECT_BYTES } from './heap-quota.ts';
+import { isPlainJson } from './json.ts';
+import { messagePack } from './lone-surrogates.ts';
 
 /** MessagePack's default limit on the number of values. */
 const MAX_VALUES = 1 << 20;

@@ -1,10 +1,10 @@
-import { NotEncodableError, pathTo } from '../../base/codec/encode-error.js';
-import { isBytes } from '../../base/core/bytes.js';
-import type { Codec } from '../../base/core/codec.js';
-import { MalformedError } from '../../base/core/errors.js';
-import { findJsonChange, typeOf, warnOfJsonChange } from '../../base/core/json-loss.js';
-import { warnOnce, type WarningOwner } from '../../base/core/report.js';
-import { createDecoder, decoder, encoder } from '../../base/core/utf8.js';
+import { NotEncodableError, pathTo } from '../../base/codec/encode-error.ts';
+import { isBytes } from '../../base/core/bytes.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import { MalformedError } from '../../base/core/errors.ts';
+import { findJsonChange, typeOf, warnOfJsonChange } from '../../base/core/json-loss.ts';
+import { warnOnce, type WarningOwner } from '../../base/core/report.ts';
+import { createDecoder, decoder, encoder } from '../../base/core/utf8.ts';
 
 /**
  * The JSON codec for calls. It refuses bytes, maps, sets and bigints. Other values that JSON lacks, such as `NaN`, are

@@ -2,11 +2,11 @@
  * Detects lone surrogates (unpaired halves of UTF-16 pairs) in the values of RPC calls. UTF-8 cannot represent them, so
  * MessagePack may silently replace them.
  */
-import { pathTo } from '../../base/codec/encode-error.js';
-import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { losesSurrogate } from '../../base/codec/utf8.js';
-import type { Codec } from '../../base/core/codec.js';
-import { warnOnce } from '../../base/core/report.js';
+import { pathTo } from '../../base/codec/encode-error.ts';
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
+import { losesSurrogate } from '../../base/codec/utf8.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import { warnOnce } from '../../base/core/report.ts';
 
 /** The message for a string that cannot be encoded as UTF-8. */
 export const LONE_SURROGATE = 'has a lone surrogate; cut strings between characters, or use toWellFormed()';

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../base/core/node-id.js';
-import type { ChannelRequests, Waiter } from '../../io/requests/request.js';
-import type { Attempt } from './attempts.js';
-import { TransportSender } from './transport-sender.js';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { ChannelRequests, Waiter } from '../../io/requests/request.ts';
+import type { Attempt } from './attempts.ts';
+import { TransportSender } from './transport-sender.ts';
 
 /**
  * The sender of a client with the option `loopback`. All clients of a transport share one channel, so the option applies

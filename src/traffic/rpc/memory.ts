@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/core/clock.js';
-import type { QuorateError } from '../../base/core/errors.js';
-import { RequestError } from '../../io/requests/request.js';
-import { Budget, type BudgetHolder } from './budget.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { QuorateError } from '../../base/core/errors.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import { Budget, type BudgetHolder } from './budget.ts';
 
 /**
  * The maximum number of requests that may wait for memory. A limit is needed because even a waiting request holds data

@@ -1,10 +1,10 @@
-import { isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.js';
-import { isErrorOf } from '../../base/core/realms.js';
-import { deferred, type Deferred } from '../../base/waiting/index.js';
-import { RequestError } from '../../io/requests/request.js';
-import { SMALL_BYTES } from './budget.js';
-import { COMPRESSED, tooLarge, type Envelope, type Framing } from './envelopes.js';
-import type { InputQuota } from './memory.js';
+import { isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.ts';
+import { isErrorOf } from '../../base/core/realms.ts';
+import { deferred, type Deferred } from '../../base/waiting/index.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import { SMALL_BYTES } from './budget.ts';
+import { COMPRESSED, tooLarge, type Envelope, type Framing } from './envelopes.ts';
+import type { InputQuota } from './memory.ts';
 
 /** The limits on incoming messages. */
 export interface MessageLimits {

@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { warnOnce } from '../../base/core/report.js';
-import { parseTraceparent, validTracestate } from './trace-context.js';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { warnOnce } from '../../base/core/report.ts';
+import { parseTraceparent, validTracestate } from './trace-context.ts';
 
 /**
  * Short strings with lower-case names, sent with the input of a call. Over HTTP they are headers. `traceparent`,

@@ -1,9 +1,9 @@
-import { callListeners } from '../../base/core/call-listener.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import { isNativePromise } from '../../base/core/realms.js';
-import { reporter } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import type { Metadata } from './metadata.js';
+import { callListeners } from '../../base/core/call-listener.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import { isNativePromise } from '../../base/core/realms.ts';
+import { reporter } from '../../base/core/report.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import type { Metadata } from './metadata.ts';
 
 /** The part of a call that both client and server middleware can see. */
 export interface Call {

@@ -1,10 +1,10 @@
 /** Codec negotiation between an RPC client and its servers. */
-import { evictOldest } from '../../base/collections/evict.js';
-import type { Clock } from '../../base/core/clock.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import type { CallCodec, MethodCodecs } from './codecs.js';
-import type { Call } from './middleware.js';
-import { CallHead } from './wire.js';
+import { evictOldest } from '../../base/collections/evict.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { CallCodec, MethodCodecs } from './codecs.ts';
+import type { Call } from './middleware.ts';
+import { CallHead } from './wire.ts';
 
 /** How long a client remembers that a server rejected a codec. The server may later be upgraded. */
 const REFUSED_MS = 60_000;

@@ -1,12 +1,12 @@
-import type { Codec } from '../../base/core/codec.js';
-import { InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
-import type { WarningOwner } from '../../base/core/report.js';
-import { checkSignal } from '../../base/waiting/index.js';
-import { isBareType, type Method, type StreamKind } from './contract.js';
-import { isPlainJson, warnOfConversion } from './json.js';
-import { copyMetadata, propagateMetadata, type Metadata } from './metadata.js';
-import type { Call } from './middleware.js';
-import type { CallHead } from './wire.js';
+import type { Codec } from '../../base/core/codec.ts';
+import { InvalidOptionError, TimeoutError } from '../../base/core/errors.ts';
+import type { WarningOwner } from '../../base/core/report.ts';
+import { checkSignal } from '../../base/waiting/index.ts';
+import { isBareType, type Method, type StreamKind } from './contract.ts';
+import { isPlainJson, warnOfConversion } from './json.ts';
+import { copyMetadata, propagateMetadata, type Metadata } from './metadata.ts';
+import type { Call } from './middleware.ts';
+import type { CallHead } from './wire.ts';
 
 /** Options of one call. */
 export interface CallOptions {

@@ -4,19 +4,19 @@
  * wrapper object (see `exact-wire.ts`) for clients that announce support for it. Other clients get the result only if
  * they do not parse outputs, or if parsing it again is harmless.
  */
-import { mapInstances, packTypes } from '../../base/codec/value-types.js';
-import { isBytes } from '../../base/core/bytes.js';
-import type { Codec } from '../../base/core/codec.js';
-import { isDate } from '../../base/core/date.js';
-import { RequestError } from '../../io/requests/request.js';
-import type { ServedCall } from './call-context.js';
-import { decodeValue, encodeValue } from './codecs.js';
-import { isEqual, valueOf } from './compat-exact.js';
-import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.js';
-import { notEncodable } from './errors.js';
-import { wrapOutput, PARSED_KEY, wrapParsed, acceptsWrappers, acceptsParsed } from './exact-wire.js';
-import { isPlainJson } from './json.js';
-import { messagePack } from './lone-surrogates.js';
+import { mapInstances, packTypes } from '../../base/codec/value-types.ts';
+import { isBytes } from '../../base/core/bytes.ts';
+import type { Codec } from '../../base/core/codec.ts';
+import { isDate } from '../../base/core/date.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import type { ServedCall } from './call-context.ts';
+import { decodeValue, encodeValue } from './codecs.ts';
+import { isEqual, valueOf } from './compat-exact.ts';
+import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.ts';
+import { notEncodable } from './errors.ts';
+import { wrapOutput, PARSED_KEY, wrapParsed, acceptsWrappers, acceptsParsed } from './exact-wire.ts';
+import { isPlainJson } from './json.ts';
+import { messagePack } from './lone-surrogates.ts';
 
 /** Parses a handler's output. May return a promise. @throws TypeError, which callers see as `internal` */
 export function parseOutput(schema: AnySchema, output: unknown): unknown {

@@ -1,9 +1,9 @@
 /** Paces the retries of RPC calls that could not be sent because the transport's local send queue was full. */
-import type { Clock } from '../../base/core/clock.js';
-import { hasBrand, isQuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { deferred, KeyedMutex, sleep, waitAtMost } from '../../base/waiting/index.js';
-import type { Attempt } from './attempts.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { hasBrand, isQuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { deferred, KeyedMutex, sleep, waitAtMost } from '../../base/waiting/index.ts';
+import type { Attempt } from './attempts.ts';
 
 /** The pause after a retry finds the send queue still full, which gives the queue time to drain. */
 const PAUSE_MS = 10;

@@ -2,14 +2,14 @@
  * Builds an RPC server's routing table: for each method, its codecs, and its handler wrapped in validation and
  * middleware.
  */
-import { isInstance } from '../../base/core/copies.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { checkOptions } from '../../base/core/options.js';
-import { onAbort } from '../../base/waiting/index.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import { RequestError } from '../../io/requests/request.js';
-import { ServedCall, type CallContext } from './call-context.js';
-import { COMMON_CODECS, JSON_TYPE, PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from './codecs.js';
+import { isInstance } from '../../base/core/copies.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { checkOptions } from '../../base/core/options.ts';
+import { onAbort } from '../../base/waiting/index.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import { ServedCall, type CallContext } from './call-context.ts';
+import { COMMON_CODECS, JSON_TYPE, PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from './codecs.ts';
 import {
   andThen,
   checkedItems,
@@ -24,13 +24,13 @@ import {
   type OutputOf,
   type ServiceDefinition,
   type StreamKind,
-} from './contract.js';
-import { exactOutput } from './compat-exact.js';
-import { wrapOutput, hasNoInput } from './exact-wire.js';
-import { exactJson, json } from './json.js';
-import { compose, type Handler, type Middleware } from './middleware.js';
-import { formatParsed, parseOutput } from './parsed-output.js';
-import { isAnyIterable, mapItems } from './streams/send-each.js';
+} from './contract.ts';
+import { exactOutput } from './compat-exact.ts';
+import { wrapOutput, hasNoInput } from './exact-wire.ts';
+import { exactJson, json } from './json.ts';
+import { compose, type Handler, type Middleware } from './middleware.ts';
+import { formatParsed, parseOutput } from './parsed-output.ts';
+import { isAnyIterable, mapItems } from './streams/send-each.ts';
 
 /**
  * The handler of a method. To return your own error code, throw a `RequestError`. Its default outcome, `failed`, tells

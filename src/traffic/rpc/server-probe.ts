@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/core/clock.js';
-import { isQuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { Endpoint } from './endpoint.js';
+import type { Clock } from '../../base/core/clock.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { Endpoint } from './endpoint.ts';
 
 /** How long a probe waits for its answer. */
 const PROBE_MS = 2000;

@@ -1,9 +1,9 @@
-import { callListeners } from '../../base/core/call-listener.js';
-import type { Clock } from '../../base/core/clock.js';
-import { sharedSymbol } from '../../base/core/copies.js';
-import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { callListeners } from '../../base/core/call-listener.ts';
+import type { Clock } from '../../base/core/clock.ts';
+import { sharedSymbol } from '../../base/core/copies.ts';
+import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import {
   resolveOnError,
   reporter,
@@ -12,14 +12,14 @@ import {
   type LogOptions,
   type Report,
   type WarnOnce,
-} from '../../base/core/report.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import { checkClock } from '../../base/core/system.js';
-import type { Transport } from '../../base/core/transport.js';
-import { deferred, waitAtMost, type Deferred } from '../../base/waiting/index.js';
-import { RequestError } from '../../io/requests/request.js';
-import type { RequestContext } from '../../io/requests/serve.js';
-import { ServedCall, type ArrivedCall, type CallContext, type Deliver, type SignalledCalls } from './call-context.js';
+} from '../../base/core/report.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import { checkClock } from '../../base/core/system.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { deferred, waitAtMost, type Deferred } from '../../base/waiting/index.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import type { RequestContext } from '../../io/requests/serve.ts';
+import { ServedCall, type ArrivedCall, type CallContext, type Deliver, type SignalledCalls } from './call-context.ts';
 import {
   checkCodecs,
   encodeOutput,
@@ -27,17 +27,17 @@ import {
   unsupportedTypeError,
   type CallCodec,
   type MethodCodecs,
-} from './codecs.js';
-import { streamsOutput } from './contract.js';
-import { Endpoint, LEAVING } from './endpoint.js';
-import { errorForCaller, isDependencyError, needsRepair, markIncomingError } from './errors.js';
-import { decodeInput } from './input-decoding.js';
-import { isPlainJson, warnOfConversion } from './json.js';
-import { compose, isRecorder, type Middleware } from './middleware.js';
-import { OpenCalls } from './open-calls.js';
-import { buildRoutes, type Implementation, type Route } from './routes.js';
-import type { StreamLink } from './streams/link.js';
-import { parseCall, type ParsedCall } from './wire.js';
+} from './codecs.ts';
+import { streamsOutput } from './contract.ts';
+import { Endpoint, LEAVING } from './endpoint.ts';
+import { errorForCaller, isDependencyError, needsRepair, markIncomingError } from './errors.ts';
+import { decodeInput } from './input-decoding.ts';
+import { isPlainJson, warnOfConversion } from './json.ts';
+import { compose, isRecorder, type Middleware } from './middleware.ts';
+import { OpenCalls } from './open-calls.ts';
+import { buildRoutes, type Implementation, type Route } from './routes.ts';
+import type { StreamLink } from './streams/link.ts';
+import { parseCall, type ParsedCall } from './wire.ts';
 
 /** Options of {@link rpcServer}. */
 export interface RpcServerOptions extends LogOptions {

@@ -1,21 +1,21 @@
 /** The server list of an RPC client, whether static or from service discovery. */
-import type { ReadyOptions } from '../../io/requests/ready-options.js';
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { InvalidOptionError } from '../../base/core/errors.js';
-import { listMembers, type ListedMember } from '../../base/core/members.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import { checkBoolean } from '../../base/core/options.js';
-import type { ReportOptions } from '../../base/core/report.js';
-import type { Endpoint } from '../members/endpoint.js';
-import { NoNodeError } from '../balancer/balancer.js';
-import { applyingTo } from '../balancer/endpoints/follow-endpoints.js';
-import { noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.js';
-import { isMemberSource, type Members, type MemberSource } from '../members/member-source.js';
-import { SourceFollower } from '../members/source-follower.js';
-import type { AnyBalancer } from './attempts.js';
-import type { RpcClientStatus } from './client.js';
-import { markCallError } from './errors.js';
-import type { ClientSettings } from './service-client.js';
+import type { ReadyOptions } from '../../io/requests/ready-options.ts';
+import type { Cancel, Clock } from '../../base/core/clock.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
+import { listMembers, type ListedMember } from '../../base/core/members.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import { checkBoolean } from '../../base/core/options.ts';
+import type { ReportOptions } from '../../base/core/report.ts';
+import type { Endpoint } from '../members/endpoint.ts';
+import { NoNodeError } from '../balancer/balancer.ts';
+import { applyingTo } from '../balancer/endpoints/follow-endpoints.ts';
+import { noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.ts';
+import { isMemberSource, type Members, type MemberSource } from '../members/member-source.ts';
+import { SourceFollower } from '../members/source-follower.ts';
+import type { AnyBalancer } from './attempts.ts';
+import type { RpcClientStatus } from './client.ts';
+import { markCallError } from './errors.ts';
+import type { ClientSettings } from './service-client.ts';
 
 /**
  * The servers of a client: a list of node ids, a record of addresses by id, or a source of changing lists, such as

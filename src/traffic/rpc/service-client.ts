@@ -2,13 +2,13 @@
  * Builds the object that `client.service(...)` returns: one function per method, which runs the middleware, sends the
  * call and validates the output.
  */
-import { unpackTypes } from '../../base/codec/value-types.js';
-import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { createWarnOnce, redirectWarnings, type WarnOnce } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/callback-results.js';
-import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.js';
-import { JSON_TYPE, preferredCodecs, type CallCodec } from './codecs.js';
+import { unpackTypes } from '../../base/codec/value-types.ts';
+import { ClosedError, InvalidOptionError } from '../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { createWarnOnce, redirectWarnings, type WarnOnce } from '../../base/core/report.ts';
+import { isPromise } from '../../base/core/callback-results.ts';
+import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.ts';
+import { JSON_TYPE, preferredCodecs, type CallCodec } from './codecs.ts';
 import {
   checkedItems,
   checkValue,
@@ -23,13 +23,13 @@ import {
   type Method,
   type Methods,
   type ServiceDefinition,
-} from './contract.js';
-import { markCallError } from './errors.js';
-import { announceWrapperSupport, announceParsedSupport, isParsedWrapper, unwrapOutput } from './exact-wire.js';
-import { compose, type Handler, type Middleware } from './middleware.js';
-import { OutgoingCall, type CallOptions, type ItemReader } from './outgoing-call.js';
-import { isAnyIterable, mapItems } from './streams/send-each.js';
-import { CallHead } from './wire.js';
+} from './contract.ts';
+import { markCallError } from './errors.ts';
+import { announceWrapperSupport, announceParsedSupport, isParsedWrapper, unwrapOutput } from './exact-wire.ts';
+import { compose, type Handler, type Middleware } from './middleware.ts';
+import { OutgoingCall, type CallOptions, type ItemReader } from './outgoing-call.ts';
+import { isAnyIterable, mapItems } from './streams/send-each.ts';
+import { CallHead } from './wire.ts';
 
 /** A function for each method of a service: `await stock.reserve({ item: 'a' }, { timeoutMs: 100 })`. */
 export type ServiceClient<M extends Methods = Methods> = {

@@ -1,15 +1,15 @@
 /** Converts between this library's errors and the statuses of gRPC and Connect. */
-import { isBytes } from '../../base/core/bytes.js';
-import { meaningOf } from '../../base/core/error-meaning.js';
-import type { QuorateError } from '../../base/core/errors.js';
-import { wellFormed } from '../../base/core/key.js';
-import { parseWaitMs, retryAfterOf } from '../../base/core/reason.js';
-import { tryOrUndefined } from '../../base/core/callback-results.js';
-import { isDefiniteRefusal, markRefusal, refusalField } from '../../base/core/outcome.js';
-import { decoder } from '../../base/core/utf8.js';
-import { RequestError } from '../../io/requests/request.js';
-import { json } from './json.js';
-import { messageCodec } from './protobuf/messages.js';
+import { isBytes } from '../../base/core/bytes.ts';
+import { meaningOf } from '../../base/core/error-meaning.ts';
+import type { QuorateError } from '../../base/core/errors.ts';
+import { wellFormed } from '../../base/core/key.ts';
+import { parseWaitMs, retryAfterOf } from '../../base/core/reason.ts';
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
+import { isDefiniteRefusal, markRefusal, refusalField } from '../../base/core/outcome.ts';
+import { decoder } from '../../base/core/utf8.ts';
+import { RequestError } from '../../io/requests/request.ts';
+import { json } from './json.ts';
+import { messageCodec } from './protobuf/messages.ts';
 
 /** A Protobuf message among the details of a status, such as a `google.rpc.BadRequest`. */
 export interface StatusDetail {

@@ -1,4 +1,4 @@
-import type { Metadata } from './metadata.js';
+import type { Metadata } from './metadata.ts';
 
 /** A call's position in a trace, as in the `traceparent` header of W3C Trace Context. */
 export interface TraceContext {

@@ -1,22 +1,22 @@
 /** Connects an RPC client to a transport: sends each attempt of a call, and registers the addresses of the servers. */
-import type { Clock } from '../../base/core/clock.js';
-import type { ListedMember } from '../../base/core/members.js';
-import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { redirectWarnings, type WarnOnce } from '../../base/core/report.js';
-import type { Transport } from '../../base/core/transport.js';
-import { dialRecord, looksLikeAddress, MemberAddresses } from '../../io/driver/member-addresses.js';
-import type { Waiter } from '../../io/requests/request.js';
-import { tracesRequests } from '../../io/requests/traced.js';
-import { MIN_TIMEOUT_MS, toWireTimeout, type Attempt, type AttemptsOptions, type AttemptSender } from './attempts.js';
-import { decodeOutput, encodeValue, withWarnings, type CallCodec } from './codecs.js';
-import { streamsInput, streamsOutput } from './contract.js';
-import type { Endpoint } from './endpoint.js';
-import { Negotiation } from './negotiation.js';
-import { isQueueFull, QueueRetries } from './queue-retries.js';
-import type { ServerAddresses } from './servers.js';
-import { checkSurrogates } from './lone-surrogates.js';
-import { checkJsonInput } from './outgoing-call.js';
-import type { CallBody } from './wire.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { ListedMember } from '../../base/core/members.ts';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
+import { redirectWarnings, type WarnOnce } from '../../base/core/report.ts';
+import type { Transport } from '../../base/core/transport.ts';
+import { dialRecord, looksLikeAddress, MemberAddresses } from '../../io/driver/member-addresses.ts';
+import type { Waiter } from '../../io/requests/request.ts';
+import { tracesRequests } from '../../io/requests/traced.ts';
+import { MIN_TIMEOUT_MS, toWireTimeout, type Attempt, type AttemptsOptions, type AttemptSender } from './attempts.ts';
+import { decodeOutput, encodeValue, withWarnings, type CallCodec } from './codecs.ts';
+import { streamsInput, streamsOutput } from './contract.ts';
+import type { Endpoint } from './endpoint.ts';
+import { Negotiation } from './negotiation.ts';
+import { isQueueFull, QueueRetries } from './queue-retries.ts';
+import type { ServerAddresses } from './servers.ts';
+import { checkSurrogates } from './lone-surrogates.ts';
+import { checkJsonInput } from './outgoing-call.ts';
+import type { CallBody } from './wire.ts';
 
 /** Sends attempts as requests on a transport. */
 export class TransportSender implements AttemptSender {

@@ -1,10 +1,10 @@
 /** Holds RPC responses while a transport's send queue is full, and sends them in order once there is space. */
-import type { Clock } from '../../base/core/clock.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { DropReason } from '../../base/core/transport.js';
-import { sleepInBackground } from '../../base/waiting/index.js';
-import { Budget } from './budget.js';
-import { messagePack } from './lone-surrogates.js';
+import type { Clock } from '../../base/core/clock.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { DropReason } from '../../base/core/transport.ts';
+import { sleepInBackground } from '../../base/waiting/index.ts';
+import { Budget } from './budget.ts';
+import { messagePack } from './lone-surrogates.ts';
 
 /** Why a response was not sent, or `null` if it was. */
 export type UnsentReason = DropReason | 'cancelled' | null;

@@ -1,7 +1,7 @@
-import { MalformedError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { RequestContext } from '../../io/requests/serve.js';
-import { formatMetadata, type Metadata } from './metadata.js';
+import { MalformedError } from '../../base/core/errors.ts';
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { RequestContext } from '../../io/requests/serve.ts';
+import { formatMetadata, type Metadata } from './metadata.ts';
 
 /**
  * The wire format of a call. The head is `service/method`, followed by one `name:value` line per metadata entry. Then

@@ -13,7 +13,7 @@ import {
   type CausalContext,
 } from 'quorate/clock';
 import { MalformedError } from 'quorate/core';
-import { budget } from '../../support/budget.js';
+import { budget } from '../../support/budget.ts';
 
 const MAX = 12;
 const nodes = ['a', 'b'];

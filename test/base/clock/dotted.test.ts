@@ -9,7 +9,7 @@ import {
   type DottedVersions,
 } from 'quorate/clock';
 import { InvalidOptionError } from 'quorate/core';
-import { budget } from '../../support/budget.js';
+import { budget } from '../../support/budget.ts';
 
 type Versions = DottedVersions<string>;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { wallForDueTimes } from '../../../src/base/clock/due-time.js';
-import { SteadyWallClock } from '../../../src/base/clock/steady.js';
-import type { Clock } from '../../../src/base/core/clock.js';
+import { wallForDueTimes } from '../../../src/base/clock/due-time.ts';
+import { SteadyWallClock } from '../../../src/base/clock/steady.ts';
+import type { Clock } from '../../../src/base/core/clock.ts';
 
 const steadyWall = (clock: Clock) => {
   const wall = new SteadyWallClock(clock);

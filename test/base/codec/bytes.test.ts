@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ByteReader, ByteWriter } from '../../../src/entries/codec.js';
-import { InvalidOptionError, MalformedError } from '../../../src/entries/core.js';
+import { ByteReader, ByteWriter } from '../../../src/entries/codec.ts';
+import { InvalidOptionError, MalformedError } from '../../../src/entries/core.ts';
 
 type Part = readonly ['byte' | 'number', number] | readonly ['ascii', string] | readonly ['block', Uint8Array];
 

@@ -1,7 +1,7 @@
 import { encode } from '@msgpack/msgpack';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
 
 const codec = messagePackCodec();
 

@@ -1,3 +1,3 @@
-import { messagePackCodec } from '../../../src/entries/codec.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
 
 export const codec = messagePackCodec();

@@ -1,8 +1,8 @@
 import { encode as libraryEncode } from '@msgpack/msgpack';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { budget } from '../../support/budget.js';
-import { codec } from './messagepack-fixtures.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { budget } from '../../support/budget.ts';
+import { codec } from './messagepack-fixtures.ts';
 
 describe('messagePackCodec', () => {
   it('matches the reference library on both sides of every format boundary', () => {

@@ -2,11 +2,11 @@ import { decode as libraryDecode, encode as libraryEncode } from '@msgpack/msgpa
 import fc from 'fast-check';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec, NotEncodableError } from '../../../src/entries/codec.js';
-import { isQuorateError, MalformedError } from '../../../src/entries/core.js';
-import { budget } from '../../support/budget.js';
-import { codePoint } from '../../support/code-point.js';
-import { codec } from './messagepack-fixtures.js';
+import { messagePackCodec, NotEncodableError } from '../../../src/entries/codec.ts';
+import { isQuorateError, MalformedError } from '../../../src/entries/core.ts';
+import { budget } from '../../support/budget.ts';
+import { codePoint } from '../../support/code-point.ts';
+import { codec } from './messagepack-fixtures.ts';
 
 /** Generates any supported value. Strings are well-formed Unicode. */
 const value = fc.letrec((tie) => ({

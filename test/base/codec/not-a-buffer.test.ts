@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
-import { resetByteCount, warnOnToString } from '../../../src/base/codec/not-a-buffer.js';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../support/warnings.js';
+import { resetByteCount, warnOnToString } from '../../../src/base/codec/not-a-buffer.ts';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 beforeEach(() => {
   resetByteCount();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ByteReader, ByteWriter } from '../../../src/base/codec/bytes.js';
+import { ByteReader, ByteWriter } from '../../../src/base/codec/bytes.ts';
 
 it.each([
   ['byte', 201],

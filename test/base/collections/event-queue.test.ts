@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { EventQueue } from '../../../src/entries/core.js';
+import { EventQueue } from '../../../src/entries/core.ts';
 
 /** The reference model: a list that is stably sorted after every insertion. */
 class NaiveQueue {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { LinkedMap } from '../../../src/entries/core.js';
+import { LinkedMap } from '../../../src/entries/core.ts';
 
 it('LinkedMap behaves like a Map in which `set` and `use` move the entry to the end', () => {
   const key = fc.nat(9);

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { NumberMap } from '../../../src/entries/core.js';
+import { NumberMap } from '../../../src/entries/core.ts';
 
 it('NumberMap matches a Map under random sets and deletes', () => {
   const key = fc.oneof(

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defaults, openConfig, secret, type ConfigValues } from '../../../src/entries/config.js';
-import type { StandardSchema } from '../../../src/entries/core.js';
-import { ChangingSource } from './changing-source.js';
+import { defaults, openConfig, secret, type ConfigValues } from '../../../src/entries/config.ts';
+import type { StandardSchema } from '../../../src/entries/core.ts';
+import { ChangingSource } from './changing-source.ts';
 
 /** Opens a config with one source per layer, and returns its validated value. */
 async function read<Value>(schema: StandardSchema<unknown, Value>, ...layers: readonly ConfigValues[]): Promise<Value> {

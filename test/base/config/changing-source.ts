@@ -1,4 +1,4 @@
-import type { ConfigLayer, ConfigSource, ConfigSourceListener, ConfigValues } from '../../../src/entries/config.js';
+import type { ConfigLayer, ConfigSource, ConfigSourceListener, ConfigValues } from '../../../src/entries/config.ts';
 
 /** A config source whose values the test controls. */
 export class ChangingSource implements ConfigSource {

@@ -7,10 +7,10 @@ import {
   type ConfigOptions,
   type ConfigSource,
   type ConfigValues,
-} from '../../../src/entries/config.js';
-import { busyClock } from '../../support/busy-clock.js';
-import { ChangingSource } from './changing-source.js';
-import { CountingClock } from './counting-clock.js';
+} from '../../../src/entries/config.ts';
+import { busyClock } from '../../support/busy-clock.ts';
+import { ChangingSource } from './changing-source.ts';
+import { CountingClock } from './counting-clock.ts';
 
 const schema = z.object({
   port: z.number().max(65_535),

@@ -1,5 +1,5 @@
-import type { Cancel } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import type { Cancel } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 /** A virtual clock that tracks its pending timers. */
 export class CountingClock extends VirtualClock {

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { createReplacer } from '../../../src/base/config/tree.js';
-import { defaults, openConfig, type ConfigSource } from '../../../src/entries/config.js';
-import { flags } from '../../../src/entries/config/node.js';
+import { createReplacer } from '../../../src/base/config/tree.ts';
+import { defaults, openConfig, type ConfigSource } from '../../../src/entries/config.ts';
+import { flags } from '../../../src/entries/config/node.ts';
 
 const group = <Value>(count: number, nameOf: (at: number) => string, value: Value): Record<string, Value> =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [nameOf(at), value]));

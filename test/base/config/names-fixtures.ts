@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { openConfig, type ConfigSource } from '../../../src/entries/config.js';
+import { openConfig, type ConfigSource } from '../../../src/entries/config.ts';
 
 /** Opens a config, and returns the value of setting `a` and the names of the ignored settings. */
 export async function read(a: z.ZodType, ...sources: ConfigSource[]): Promise<[unknown, string[]]> {

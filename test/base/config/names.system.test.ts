@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { defaults } from '../../../src/entries/config.js';
-import { read, union } from './names-fixtures.js';
+import { defaults } from '../../../src/entries/config.ts';
+import { read, union } from './names-fixtures.ts';
 
 describe('strings in a union of objects', () => {
   it('coercion gives up after a bounded number of combinations', async () => {

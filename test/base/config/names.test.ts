@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defaults, type ConfigSource } from '../../../src/entries/config.js';
-import { environment, file } from '../../../src/entries/config/node.js';
-import { temporaryFiles } from './node/temporary-folder.js';
-import { read, union } from './names-fixtures.js';
+import { defaults, type ConfigSource } from '../../../src/entries/config.ts';
+import { environment, file } from '../../../src/entries/config/node.ts';
+import { temporaryFiles } from './node/temporary-folder.ts';
+import { read, union } from './names-fixtures.ts';
 
 const write = temporaryFiles();
 const limits = z.object({ maxSize: z.number().default(1) });

@@ -2,11 +2,11 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { openConfig, sharedSettings, type ConfigSource } from '../../../src/entries/config.js';
-import { environment, file } from '../../../src/entries/config/node.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { ChangingSource } from './changing-source.js';
+import { openConfig, sharedSettings, type ConfigSource } from '../../../src/entries/config.ts';
+import { environment, file } from '../../../src/entries/config/node.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { ChangingSource } from './changing-source.ts';
 
 const schema = z.object({ limit: z.number(), extra: z.unknown().optional() });
 

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { openConfig, type ConfigSource } from '../../../src/entries/config.js';
-import { ChangingSource } from './changing-source.js';
-import { CountingClock } from './counting-clock.js';
+import { openConfig, type ConfigSource } from '../../../src/entries/config.ts';
+import { ChangingSource } from './changing-source.ts';
+import { CountingClock } from './counting-clock.ts';
 
 async function open(...sources: ConfigSource[]) {
   const clock = new CountingClock();

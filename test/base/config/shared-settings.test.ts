@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defaults, openConfig, sharedSettings } from '../../../src/entries/config.js';
-import { Settings, type CoordinationStore } from '../../../src/entries/coordination.js';
-import { Owners } from '../../services/coordination/owners.js';
+import { defaults, openConfig, sharedSettings } from '../../../src/entries/config.ts';
+import { Settings, type CoordinationStore } from '../../../src/entries/coordination.ts';
+import { Owners } from '../../services/coordination/owners.ts';
 
 const schema = z.object({ discount: z.number().max(50), port: z.number() });
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defaults, openConfig, secret, type ConfigSource } from '../../../src/entries/config.js';
-import { environment, file } from '../../../src/entries/config/node.js';
-import { temporaryFiles } from './node/temporary-folder.js';
+import { defaults, openConfig, secret, type ConfigSource } from '../../../src/entries/config.ts';
+import { environment, file } from '../../../src/entries/config/node.ts';
+import { temporaryFiles } from './node/temporary-folder.ts';
 
 const write = temporaryFiles();
 const shell = environment({ variables: { SET: 'v', EMPTY: '', RAW: 'a${SET}$$' } });

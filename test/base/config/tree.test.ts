@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isDeepEqual, merge } from '../../../src/base/config/tree.js';
+import { isDeepEqual, merge } from '../../../src/base/config/tree.ts';
 
 it.each([
   [new Date(0), new Date(0).toJSON()],

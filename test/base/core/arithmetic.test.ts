@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { greatestCommonDivisor, sum } from '../../../src/base/core/arithmetic.js';
+import { greatestCommonDivisor, sum } from '../../../src/base/core/arithmetic.ts';
 
 it('`sum` adds the numbers of an iterable, and returns 0 if it is empty', () => {
   expect([sum(new Set([2, -3, 7.5])), sum([])]).toEqual([6.5, 0]);

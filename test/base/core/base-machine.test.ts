@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BaseMachine, NOTHING, type Effects } from '../../../src/entries/core.js';
+import { BaseMachine, NOTHING, type Effects } from '../../../src/entries/core.ts';
 
 interface State {
   timers?: Record<string, number>;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { keyText, toBinary } from '../../../src/base/core/binary-text.js';
+import { keyText, toBinary } from '../../../src/base/core/binary-text.ts';
 
 describe.each([1, 64, 65, 8192, 8193])('toBinary with %i bytes', (length) => {
   const endingWith = (last: number) => Uint8Array.from({ length }, (_, at) => (at === length - 1 ? last : at % 0x80));

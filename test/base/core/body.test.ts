@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { readBody } from '../../../src/base/core/body.js';
+import { readBody } from '../../../src/base/core/body.ts';
 
 it('readBody reads a multi-chunk body whose size equals the limit', async () => {
   const body = new ReadableStream<Uint8Array>({

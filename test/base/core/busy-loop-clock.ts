@@ -1,5 +1,5 @@
-import type { Clock } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import type { Clock } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 /** Simulates a busy event loop: timers fire first, and `soon` callbacks wait until the test runs them. */
 export class BusyLoopClock extends VirtualClock implements Clock {

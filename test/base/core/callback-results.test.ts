@@ -5,8 +5,8 @@ import {
   isPromise,
   numberSource,
   readFlag,
-} from '../../../src/base/core/callback-results.js';
-import { catchWarnings } from '../../support/warnings.js';
+} from '../../../src/base/core/callback-results.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 it('isPromise accepts only objects with a `then` method', () => {
   expect([{ then() {} }, { then: 'later' }, null].map(isPromise)).toEqual([true, false, false]);

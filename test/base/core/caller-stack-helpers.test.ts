@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { isOwnTimeout, rejectWithCallerStack } from '../../../src/base/core/caller-stack.js';
-import { ClosedError, TimeoutError } from '../../../src/base/core/errors.js';
+import { isOwnTimeout, rejectWithCallerStack } from '../../../src/base/core/caller-stack.ts';
+import { ClosedError, TimeoutError } from '../../../src/base/core/errors.ts';
 
 it("`isOwnTimeout` accepts only a timeout that is not the signal's reason", () => {
   const error = new TimeoutError('a call', 1);

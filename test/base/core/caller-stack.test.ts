@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { openApp } from '../../../src/entries/app.js';
-import { Cache } from '../../../src/entries/cache.js';
-import { Mutex } from '../../../src/entries/coordination.js';
-import { TimeoutError } from '../../../src/entries/core.js';
-import { RequestScheduler, Retry, TimeLimit, wrap } from '../../../src/entries/resilience.js';
-import { saga } from '../../../src/entries/transaction.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { openApp } from '../../../src/entries/app.ts';
+import { Cache } from '../../../src/entries/cache.ts';
+import { Mutex } from '../../../src/entries/coordination.ts';
+import { TimeoutError } from '../../../src/entries/core.ts';
+import { RequestScheduler, Retry, TimeLimit, wrap } from '../../../src/entries/resilience.ts';
+import { saga } from '../../../src/entries/transaction.ts';
 
 const never = () => new Promise<never>(() => {});
 

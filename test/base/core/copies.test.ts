@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { isInstance, shared, sharedSymbol, sharedWeakMap, sharedWeakSet } from '../../../src/base/core/copies.js';
-import { errorClassOf, InvalidOptionError, QuorateError, TimeoutError } from '../../../src/base/core/errors.js';
-import { VERSION } from '../../../src/base/core/version.js';
+import { isInstance, shared, sharedSymbol, sharedWeakMap, sharedWeakSet } from '../../../src/base/core/copies.ts';
+import { errorClassOf, InvalidOptionError, QuorateError, TimeoutError } from '../../../src/base/core/errors.ts';
+import { VERSION } from '../../../src/base/core/version.ts';
 
 const defineClass = (name: string) =>
   class {

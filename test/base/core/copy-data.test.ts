@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { copyData } from '../../../src/base/core/copy-data.js';
+import { copyData } from '../../../src/base/core/copy-data.ts';
 
 it('copies a circular value with the same cycle', () => {
   const value = { list: [] as unknown[], map: new Map<string, unknown>() };

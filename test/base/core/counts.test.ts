@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MAX_COUNT_BYTES, readCount, writeCount } from '../../../src/base/core/counts.js';
+import { MAX_COUNT_BYTES, readCount, writeCount } from '../../../src/base/core/counts.ts';
 
 it('round-trips consecutive varints on both sides of each power of two', () => {
   const counts = Array.from({ length: 53 }, (_, bits) => [2 ** bits, 2 ** (bits + 1) - 1]).flat();

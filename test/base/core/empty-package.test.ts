@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { exportsOf, isNotInstalled } from '../../../src/base/core/optional-package.js';
+import { exportsOf, isNotInstalled } from '../../../src/base/core/optional-package.ts';
 
 it.each([{}, { default: {} }, { default: undefined }, { default: {}, 'module.exports': {} }])(
   'a package counts as not installed when a bundler replaced it with %o',

@@ -3,8 +3,8 @@ import { createServer as createHttpServer, type Server } from 'node:http';
 import { createServer as createHttpsServer, get } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ERRORS } from '../../../src/base/core/error-table.js';
-import { causesOf } from '../../../src/base/core/reason.js';
+import { ERRORS } from '../../../src/base/core/error-table.ts';
+import { causesOf } from '../../../src/base/core/reason.ts';
 import {
   httpStatusOf,
   isFinal,
@@ -16,9 +16,9 @@ import {
   TimeoutError,
   wasNotSent,
   type Outcome,
-} from '../../../src/entries/core.js';
-import { RefusedError } from '../../../src/traffic/resilience/policy.js';
-import { Authority } from '../../io/transport/certificates.js';
+} from '../../../src/entries/core.ts';
+import { RefusedError } from '../../../src/traffic/resilience/policy.ts';
+import { Authority } from '../../io/transport/certificates.ts';
 
 const quorateError = (code: string, outcome: Outcome = 'failed', cause?: unknown) =>
   new QuorateError(code, code, { outcome, cause });

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, expectTypeOf, it } from 'vitest';
-import { ERRORS } from '../../../src/base/core/error-table.js';
-import { isQuorateError, QuorateError, type ErrorCode } from '../../../src/entries/core.js';
+import { ERRORS } from '../../../src/base/core/error-table.ts';
+import { isQuorateError, QuorateError, type ErrorCode } from '../../../src/entries/core.ts';
 
 const src = new URL('../../../src/', import.meta.url);
 const sources = readdirSync(src, { recursive: true, encoding: 'utf8' })

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { errorsPage, PAGE } from '../../../scripts/guides/errors-page.js';
-import { ERRORS } from '../../../src/base/core/error-table.js';
+import { errorsPage, PAGE } from '../../../scripts/guides/errors-page.ts';
+import { ERRORS } from '../../../src/base/core/error-table.ts';
 
 it('the errors page of the guide is up to date and lists every code', async () => {
   const page = readFileSync(PAGE, 'utf8');

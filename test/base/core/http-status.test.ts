@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isErrorStatus, isUnavailable, responseStatusOf } from '../../../src/base/core/http-status.js';
+import { isErrorStatus, isUnavailable, responseStatusOf } from '../../../src/base/core/http-status.ts';
 
 it('`responseStatusOf` prefers `status` to `statusCode`', () => {
   expect([{ status: 200, statusCode: 500 }, { statusCode: 500 }, null].map(responseStatusOf)).toEqual([

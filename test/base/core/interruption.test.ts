@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { asInterruption, asRefusal, isCausedByAbort, throwIfInterrupted } from '../../../src/base/core/interruption.js';
-import { ClosedError, TimeoutError } from '../../../src/entries/core.js';
+import { asInterruption, asRefusal, isCausedByAbort, throwIfInterrupted } from '../../../src/base/core/interruption.ts';
+import { ClosedError, TimeoutError } from '../../../src/entries/core.ts';
 
 it.each([new Error('stopped'), new TimeoutError('the store', 5), 'stopped', null, undefined])(
   'a reason that does not say failed is neither converted nor changed: %s',

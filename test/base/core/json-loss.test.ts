@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { encodeJson } from '../../../src/base/core/json-loss.js';
+import { encodeJson } from '../../../src/base/core/json-loss.ts';
 
 function warningsOf(values: readonly unknown[], isTyped: boolean): unknown[] {
   const log = vi.fn();

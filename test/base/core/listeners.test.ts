@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Listeners } from '../../../src/base/core/listeners.js';
+import { Listeners } from '../../../src/base/core/listeners.ts';
 
 it('all listeners see events in the same order, including events emitted by a listener', () => {
   const listeners = new Listeners<[number]>();

@@ -1,6 +1,6 @@
 import { format } from 'node:util';
 import { expect, it, vi } from 'vitest';
-import { consoleArgs, pinoLog, toLog, winstonLog } from '../../../src/base/core/log.js';
+import { consoleArgs, pinoLog, toLog, winstonLog } from '../../../src/base/core/log.ts';
 
 it('log adapters rename fields that would overwrite the level or the message', () => {
   const log = vi.fn();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkNodeId, isNodeId, MAX_NODE_ID_LENGTH } from '../../../src/entries/core.js';
+import { checkNodeId, isNodeId, MAX_NODE_ID_LENGTH } from '../../../src/entries/core.ts';
 
 describe('node id validation', () => {
   it.each(['a', 'n1', '10.0.0.1:4100', '!~', 'x'.repeat(MAX_NODE_ID_LENGTH)])('accepts %j', (id) => {

@@ -6,9 +6,9 @@ import {
   checkTlsKeys,
   suggestName,
   pickOptions,
-} from '../../../src/base/core/options.js';
-import { checkOptionNames } from '../../../src/entries/core.js';
-import { catchWarnings } from '../../support/warnings.js';
+} from '../../../src/base/core/options.ts';
+import { checkOptionNames } from '../../../src/entries/core.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 const KEYS = `id ttlMs timeoutMs callTimeoutMs weight
   secret tls token keys log`;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { exportsOf, missingPackageError } from '../../../src/base/core/optional-package.js';
+import { exportsOf, missingPackageError } from '../../../src/base/core/optional-package.ts';
 
 const errorFor = (message: string) => missingPackageError('yaml', 'a file in YAML', new Error(message));
 

@@ -1,10 +1,10 @@
 import { types } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { afterUserCode, asOneCall, hadNoEffect, withUnknownOutcome } from '../../../src/base/core/outcome.js';
-import { httpStatusOf, meaningOf, QuorateError, TimeoutError, wasNotSent } from '../../../src/entries/core.js';
-import { FinalError, RetryLaterError } from '../../../src/base/waiting/retry-decision.js';
-import { RefusedError } from '../../../src/entries/resilience.js';
-import { RequestError } from '../../../src/entries/rpc.js';
+import { afterUserCode, asOneCall, hadNoEffect, withUnknownOutcome } from '../../../src/base/core/outcome.ts';
+import { httpStatusOf, meaningOf, QuorateError, TimeoutError, wasNotSent } from '../../../src/entries/core.ts';
+import { FinalError, RetryLaterError } from '../../../src/base/waiting/retry-decision.ts';
+import { RefusedError } from '../../../src/entries/resilience.ts';
+import { RequestError } from '../../../src/entries/rpc.ts';
 
 const connectError = () => Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
 const refusal = () => new QuorateError('conflict', 'another writer was first');

@@ -1,10 +1,10 @@
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { isErrorOf, isMap, isNativePromise, isSet } from '../../../src/base/core/realms.js';
-import { isError } from '../../../src/base/core/reason.js';
-import { findDifference } from '../../../src/tools/testing/compare.js';
-import { failureFromResult } from '../../../src/traffic/health/check-results.js';
-import { underlyingCause } from '../../../src/traffic/http/errors.js';
+import { isErrorOf, isMap, isNativePromise, isSet } from '../../../src/base/core/realms.ts';
+import { isError } from '../../../src/base/core/reason.ts';
+import { findDifference } from '../../../src/tools/testing/compare.ts';
+import { failureFromResult } from '../../../src/traffic/health/check-results.ts';
+import { underlyingCause } from '../../../src/traffic/http/errors.ts';
 
 const foreign = (code: string): unknown => runInNewContext(code);
 

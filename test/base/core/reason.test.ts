@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { isShortage, reasonOf } from '../../../src/entries/core.js';
+import { isShortage, reasonOf } from '../../../src/entries/core.ts';
 
 const refused = (address: string): Error => new Error(`connect ECONNREFUSED ${address}`);
 

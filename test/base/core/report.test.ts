@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { toLog } from '../../../src/base/core/log.js';
-import { reporter, warn, createWarnOnce, redirectWarnings, warnOnce } from '../../../src/base/core/report.js';
-import { TimeoutError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { checkReporting } from '../../../src/io/driver/node-options.js';
+import { toLog } from '../../../src/base/core/log.ts';
+import { reporter, warn, createWarnOnce, redirectWarnings, warnOnce } from '../../../src/base/core/report.ts';
+import { TimeoutError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { checkReporting } from '../../../src/io/driver/node-options.ts';
 
 const error = new Error('disk 1 is full');
 

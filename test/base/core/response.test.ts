@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isErrorResponse, isFailedResponse } from '../../../src/base/core/response.js';
+import { isErrorResponse, isFailedResponse } from '../../../src/base/core/response.ts';
 
 const STATUSES = [200, 304, 400, 401, 403, 404, 405, 407, 408, 409, 410, 412, 422, 429, 500, 501, 503, 505];
 

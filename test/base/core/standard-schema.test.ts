@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { checkSchema, describeIssues, InvalidOptionError, type StandardSchema } from '../../../src/entries/core.js';
+import { checkSchema, describeIssues, InvalidOptionError, type StandardSchema } from '../../../src/entries/core.ts';
 
 const text: StandardSchema<string> = {
   '~standard': {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseRetryAfter } from '../../../src/base/core/system.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { parseRetryAfter } from '../../../src/base/core/system.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 it.each([
   ['7', 7000],

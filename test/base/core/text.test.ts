@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readText } from '../../../src/entries/core.js';
+import { readText } from '../../../src/entries/core.ts';
 
 const TEXT = '{"name":"größer"}\n{"name":"日本"}\n';
 

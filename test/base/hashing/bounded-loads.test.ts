@@ -12,8 +12,8 @@ import {
   type Nodes,
   RendezvousHash,
 } from 'quorate/hashing';
-import { budget } from '../../support/budget.js';
-import { names } from './moved-keys.js';
+import { budget } from '../../support/budget.ts';
+import { names } from './moved-keys.ts';
 
 const placements = [
   { name: 'HashRing', placement: (nodes: Nodes) => new HashRing(nodes) },

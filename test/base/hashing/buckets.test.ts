@@ -2,12 +2,12 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError } from 'quorate/core';
 import { AnchorHash, hashKey32, JumpHash, MementoHash } from 'quorate/hashing';
-import { jumpOfHash } from '../../../src/base/hashing/jump.js';
-import { derive32, mix32 } from '../../../src/base/hashing/mix.js';
-import { budget } from '../../support/budget.js';
-import { consistentHashSuite } from './consistent-hash-suite.js';
-import { movedKeys, names } from './moved-keys.js';
-import { checkBucketState } from '../../../src/base/hashing/bucket-hash.js';
+import { jumpOfHash } from '../../../src/base/hashing/jump.ts';
+import { derive32, mix32 } from '../../../src/base/hashing/mix.ts';
+import { budget } from '../../support/budget.ts';
+import { consistentHashSuite } from './consistent-hash-suite.ts';
+import { movedKeys, names } from './moved-keys.ts';
+import { checkBucketState } from '../../../src/base/hashing/bucket-hash.ts';
 
 consistentHashSuite('AnchorHash', {
   make: (nodes) => new AnchorHash(nodes, { capacity: 100 }),

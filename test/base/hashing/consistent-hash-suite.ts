@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, type ConsistentHash, type Key, type KeyHash, type Nodes } from 'quorate/hashing';
-import { budget } from '../../support/budget.js';
+import { budget } from '../../support/budget.ts';
 
 /** The guarantees of an algorithm, which {@link consistentHashSuite} verifies. */
 export interface HashGuarantees {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { hashKey32 } from 'quorate/hashing';
-import { hashSequence } from '../../../src/base/hashing/hash-sequence.js';
-import { budget } from '../../support/budget.js';
+import { hashSequence } from '../../../src/base/hashing/hash-sequence.ts';
+import { budget } from '../../support/budget.ts';
 
 const COUNT = budget(1002, 10_002);
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { BoundedLoads, hashKey32, HashRing, type Key, NginxRing, type WeightedNode } from 'quorate/hashing';
-import { isThorough } from '../../support/budget.js';
-import { names } from './moved-keys.js';
+import { isThorough } from '../../support/budget.ts';
+import { names } from './moved-keys.ts';
 
 const weighted = (weight: number, count = 3): WeightedNode[] => names(count).map((node) => [node, weight]);
 const keys = Array.from({ length: 5000 }, (_, i) => `key-${i}`);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { JumpHash } from 'quorate/hashing';
-import { movedKeys, names } from './moved-keys.js';
+import { movedKeys, names } from './moved-keys.ts';
 
 describe('JumpHash', () => {
   it('moves few keys when the last node is removed, but most keys when the first node is removed', () => {

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError } from 'quorate/core';
 import { jump, JumpHash } from 'quorate/hashing';
-import { budget } from '../../support/budget.js';
-import { consistentHashSuite } from './consistent-hash-suite.js';
+import { budget } from '../../support/budget.ts';
+import { consistentHashSuite } from './consistent-hash-suite.ts';
 
 consistentHashSuite('JumpHash', {
   make: (nodes) => new JumpHash(nodes),

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { KetamaRing, type WeightedNode } from 'quorate/hashing';
 import { ketamaRing, md5 } from 'quorate/hashing/node';
-import { consistentHashSuite } from './consistent-hash-suite.js';
+import { consistentHashSuite } from './consistent-hash-suite.ts';
 
 consistentHashSuite('KetamaRing', {
   make: ketamaRing,

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import murmur from 'murmurhash3js-revisited';
 import { describe, expect, it } from 'vitest';
 import { hashKey128, hashKey32 } from 'quorate/hashing';
-import { codePoint } from '../../support/code-point.js';
-import { budget } from '../../support/budget.js';
+import { codePoint } from '../../support/code-point.ts';
+import { budget } from '../../support/budget.ts';
 
 const pangram = 'The quick brown fox jumps over the lazy dog';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { hashKey32 } from 'quorate/hashing';
-import { lookupHash } from '../../../src/base/hashing/lookup-hash.js';
+import { lookupHash } from '../../../src/base/hashing/lookup-hash.ts';
 
 it.each([42, 42n])('a string-only hash function receives the key %o as a string, even on the first lookup', (id) => {
   expect(lookupHash((key) => hashKey32(key.length > 0 ? key : ''))(id)).toBe(hashKey32('42'));

@@ -2,11 +2,11 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import xxhash from 'xxhash-wasm';
 import { hashKey32, Maglev, type MaglevPermutation } from 'quorate/hashing';
-import { isPrime } from '../../../src/base/hashing/maglev.js';
-import { mix32 } from '../../../src/base/hashing/mix.js';
-import { budget } from '../../support/budget.js';
-import { consistentHashSuite } from './consistent-hash-suite.js';
-import { movedKeys, names } from './moved-keys.js';
+import { isPrime } from '../../../src/base/hashing/maglev.ts';
+import { mix32 } from '../../../src/base/hashing/mix.ts';
+import { budget } from '../../support/budget.ts';
+import { consistentHashSuite } from './consistent-hash-suite.ts';
+import { movedKeys, names } from './moved-keys.ts';
 
 consistentHashSuite('Maglev', {
   make: (nodes) => new Maglev(nodes),

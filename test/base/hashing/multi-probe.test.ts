@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, MultiProbe } from 'quorate/hashing';
-import { derive32 } from '../../../src/base/hashing/mix.js';
-import { budget } from '../../support/budget.js';
-import { consistentHashSuite } from './consistent-hash-suite.js';
-import { movedKeys, names } from './moved-keys.js';
+import { derive32 } from '../../../src/base/hashing/mix.ts';
+import { budget } from '../../support/budget.ts';
+import { consistentHashSuite } from './consistent-hash-suite.ts';
+import { movedKeys, names } from './moved-keys.ts';
 
 consistentHashSuite('MultiProbe', {
   make: (nodes) => new MultiProbe(nodes),

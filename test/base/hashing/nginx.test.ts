@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { crc32 as zlib } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { NginxRing, type Nodes } from 'quorate/hashing';
-import { consistentHashSuite } from './consistent-hash-suite.js';
+import { consistentHashSuite } from './consistent-hash-suite.ts';
 
 consistentHashSuite('NginxRing', {
   make: (nodes) => new NginxRing(nodes),

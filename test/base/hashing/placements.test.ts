@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { crc32 } from '../../../src/base/core/crc32.js';
+import { crc32 } from '../../../src/base/core/crc32.ts';
 import {
   AnchorHash,
   HashRing,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PointList, Points } from '../../../src/base/hashing/points.js';
+import { PointList, Points } from '../../../src/base/hashing/points.ts';
 
 function nodesOf(points: readonly (readonly [hash: number, node: number])[]): number[] {
   const list = new PointList();

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RendezvousHash } from 'quorate/hashing';
-import { minusLog, toUnitInterval } from '../../../src/base/hashing/rendezvous.js';
-import { budget } from '../../support/budget.js';
-import { movedKeys, names } from './moved-keys.js';
-import { bits, edges } from './rendezvous-fixtures.js';
+import { minusLog, toUnitInterval } from '../../../src/base/hashing/rendezvous.ts';
+import { budget } from '../../support/budget.ts';
+import { movedKeys, names } from './moved-keys.ts';
+import { bits, edges } from './rendezvous-fixtures.ts';
 
 describe('rendezvous hashing', () => {
   it('moves keys only to a node whose weight increases, in proportion to the increase', () => {

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, RendezvousHash } from 'quorate/hashing';
-import { mix32 } from '../../../src/base/hashing/mix.js';
-import { minusLog } from '../../../src/base/hashing/rendezvous.js';
-import { budget } from '../../support/budget.js';
-import { consistentHashSuite } from './consistent-hash-suite.js';
-import { names } from './moved-keys.js';
-import { bits } from './rendezvous-fixtures.js';
+import { mix32 } from '../../../src/base/hashing/mix.ts';
+import { minusLog } from '../../../src/base/hashing/rendezvous.ts';
+import { budget } from '../../support/budget.ts';
+import { consistentHashSuite } from './consistent-hash-suite.ts';
+import { names } from './moved-keys.ts';
+import { bits } from './rendezvous-fixtures.ts';
 
 consistentHashSuite('RendezvousHash', {
   make: (nodes) => new RendezvousHash(nodes),

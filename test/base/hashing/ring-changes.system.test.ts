@@ -13,8 +13,8 @@ import {
   type PointList,
   Ring,
 } from 'quorate/hashing';
-import { budget } from '../../support/budget.js';
-import { names } from './moved-keys.js';
+import { budget } from '../../support/budget.ts';
+import { names } from './moved-keys.ts';
 
 let hashCalls = 0;
 const hash = (key: Key, seed?: number): number => {

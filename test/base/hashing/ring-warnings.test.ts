@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { HashRing } from 'quorate/hashing';
-import { catchWarnings } from '../../support/warnings.js';
+import { catchWarnings } from '../../support/warnings.ts';
 
 it.each([
   [0, 1, 0.01, 160],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { HashRing, hashKey32 } from 'quorate/hashing';
-import { consistentHashSuite } from './consistent-hash-suite.js';
+import { consistentHashSuite } from './consistent-hash-suite.ts';
 
 consistentHashSuite('HashRing', {
   make: (nodes) => new HashRing(nodes),

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { TurnSchedule } from '../../../src/base/hashing/maglev.js';
+import { TurnSchedule } from '../../../src/base/hashing/maglev.ts';
 
 it('`TurnSchedule.nodesAt` does not scan all node weights on every turn', () => {
   let reads = 0;

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { ConsistentHashing } from 'quorate/balancer';
 import * as hashing from 'quorate/hashing';
 import { ShardMap } from 'quorate/hashing/sharding';
-import { catchWarnings } from '../../support/warnings.js';
+import { catchWarnings } from '../../support/warnings.ts';
 
 const nodes = ['a', 'b', 'c'];
 const { HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, MultiProbe } = hashing;

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, MalformedError } from 'quorate/core';
 import { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid } from 'quorate/id';
-import { budget } from '../../support/budget.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { gpids, similarGpids } from './arbitraries.js';
+import { budget } from '../../support/budget.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { gpids, similarGpids } from './arbitraries.ts';
 
 const LONGEST_IP = Array(8).fill('abcd').join(':');
 const sampleGpid: Gpid = { ip: '10.0.0.7', port: 4100, startTimeUs: 1_700_000_000_123_456, pid: 4242 };

@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { canonicalIp } from 'quorate/id';
-import { budget } from '../../support/budget.js';
+import { budget } from '../../support/budget.ts';
 
 describe('canonicalIp', () => {
   it.each([

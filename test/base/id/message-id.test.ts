@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, isQuorateError, MalformedError } from 'quorate/core';
 import { compareMessageIds, formatGpid, formatMessageId, messageIds, parseMessageId, type Gpid } from 'quorate/id';
 import { localGpid } from 'quorate/id/node';
-import { budget } from '../../support/budget.js';
-import { gpids, similarGpids } from './arbitraries.js';
+import { budget } from '../../support/budget.ts';
+import { gpids, similarGpids } from './arbitraries.ts';
 
 const sampleGpid: Gpid = { ip: '10.0.0.7', port: 4100, startTimeUs: 1_700_000_000_000_000, pid: 4242 };
 const counters = fc.oneof(

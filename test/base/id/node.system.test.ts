@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads';
 import { expect, it } from 'vitest';
 import { formatGpid, isRestartOf, parseGpid } from 'quorate/id';
 import { localGpid } from 'quorate/id/node';
-import { bundledForTests } from '../../e2e/process/bundle.js';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
 
 const program = bundledForTests(['test/base/id/print-gpid.ts', 'test/base/id/thread-ids.ts']);
 const address = { ip: '10.0.0.7', port: 4100 };

@@ -12,7 +12,7 @@ import {
   wall,
   weighted,
   type QuorumSystem,
-} from '../../../src/entries/quorum.js';
+} from '../../../src/entries/quorum.ts';
 
 /** A quorum system with its name for test titles. */
 export type NamedSystem = readonly [name: string, system: QuorumSystem];

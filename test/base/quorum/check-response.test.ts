@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { checkResponse } from '../../../src/base/core/check-response.js';
-import { catchWarnings } from '../../support/warnings.js';
+import { checkResponse } from '../../../src/base/core/check-response.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 it.each([302, 400, 422])('`checkResponse` warns but does not throw when a write returns HTTP status %i', (status) => {
   const warnings = catchWarnings();

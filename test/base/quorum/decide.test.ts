@@ -13,12 +13,12 @@ import {
   tally,
   type QuorumSystem,
   type VoteResult,
-} from '../../../src/entries/quorum.js';
-import { minimalQuorums } from '../../../src/entries/quorum/analysis.js';
-import { budget } from '../../support/budget.js';
-import { allSystems } from './all-systems.js';
-import { anySystem, naiveIsQuorum, subsets } from './naive.js';
-import { publishedCommits, publishedVotes } from './published-cases.js';
+} from '../../../src/entries/quorum.ts';
+import { minimalQuorums } from '../../../src/entries/quorum/analysis.ts';
+import { budget } from '../../support/budget.ts';
+import { allSystems } from './all-systems.ts';
+import { anySystem, naiveIsQuorum, subsets } from './naive.ts';
+import { publishedCommits, publishedVotes } from './published-cases.ts';
 
 /** Yes, no, or not voted yet. */
 type Vote = boolean | undefined;

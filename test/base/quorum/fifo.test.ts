@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
-import { Fifo } from '../../../src/base/quorum/hints.js';
+import { Fifo } from '../../../src/base/quorum/hints.ts';
 
 it('Fifo behaves like an array used with `push` and `shift`', () => {
   fc.assert(

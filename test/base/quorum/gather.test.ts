@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { InvalidOptionError, TimeoutError, type NodeId } from '../../../src/entries/core.js';
+import { InvalidOptionError, TimeoutError, type NodeId } from '../../../src/entries/core.ts';
 import {
   and,
   gather,
@@ -12,11 +12,11 @@ import {
   type Gathered,
   type GatherOptions,
   type QuorumSystem,
-} from '../../../src/entries/quorum.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { BusyLoopClock } from '../core/busy-loop-clock.js';
-import { budget } from '../../support/budget.js';
-import { anySystem, naiveIsQuorum, subsets } from './naive.js';
+} from '../../../src/entries/quorum.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { BusyLoopClock } from '../core/busy-loop-clock.ts';
+import { budget } from '../../support/budget.ts';
+import { anySystem, naiveIsQuorum, subsets } from './naive.ts';
 import {
   ambiguousError,
   definiteError,
@@ -26,7 +26,7 @@ import {
   watch,
   type Behaviour,
   type PromiseOutcome,
-} from './scripted.js';
+} from './scripted.ts';
 
 const three = majority(['a', 'b', 'c']);
 const five = majority(['a', 'b', 'c', 'd', 'e']);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { majority, or, readRepair, readWriteCounts, sloppyQuorum } from '../../../src/entries/quorum.js';
-import { script, ScriptedMembers, watch } from './scripted.js';
+import { majority, or, readRepair, readWriteCounts, sloppyQuorum } from '../../../src/entries/quorum.ts';
+import { script, ScriptedMembers, watch } from './scripted.ts';
 
 describe('sloppyQuorum', () => {
   it("keeps a home node's response when its fallback responds later", async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { InvalidOptionError, OverloadedError } from '../../../src/entries/core.js';
-import { Hints } from '../../../src/entries/quorum.js';
+import { InvalidOptionError, OverloadedError } from '../../../src/entries/core.ts';
+import { Hints } from '../../../src/entries/quorum.ts';
 
 /** Delivers into a list; the delivery of `failAt` rejects. */
 function receiver(failAt?: number): { readonly got: number[]; deliver: (value: number) => Promise<void> } {

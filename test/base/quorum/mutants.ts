@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 /** Known bugs of quorum implementations. Each must be caught by its suite. */
 export const quorumMutants: readonly Mutant[] = [

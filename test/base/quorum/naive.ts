@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import type { NodeId } from '../../../src/entries/core.js';
-import { weighted, type Part, type QuorumSystem } from '../../../src/entries/quorum.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { weighted, type Part, type QuorumSystem } from '../../../src/entries/quorum.ts';
 
 /** Whether a set is a quorum, by the definition. */
 export function naiveIsQuorum(part: Part, set: ReadonlySet<NodeId>): boolean {

@@ -21,9 +21,9 @@ import {
   tree,
   weighted,
   type QuorumSystem,
-} from '../../../src/entries/quorum.js';
-import { budget } from '../../support/budget.js';
-import { anySystem, minimalQuorums } from './naive.js';
+} from '../../../src/entries/quorum.ts';
+import { budget } from '../../support/budget.ts';
+import { anySystem, minimalQuorums } from './naive.ts';
 
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { seededRandom, type NodeId } from '../../../src/entries/core.js';
+import { seededRandom, type NodeId } from '../../../src/entries/core.ts';
 import {
   gather,
   majority,
@@ -7,9 +7,9 @@ import {
   readWriteCounts,
   readWriteGrid,
   type ReadWriteSystem,
-} from '../../../src/entries/quorum.js';
-import { HistoryRecorder, type History, type RegisterInput } from '../../../src/entries/testing.js';
-import { CountingClock } from './scripted.js';
+} from '../../../src/entries/quorum.ts';
+import { HistoryRecorder, type History, type RegisterInput } from '../../../src/entries/testing.ts';
+import { CountingClock } from './scripted.ts';
 
 export const three = readWrite({ read: majority(['a', 'b', 'c']), write: majority(['a', 'b', 'c']) });
 

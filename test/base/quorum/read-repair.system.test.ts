@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { gather, readRepair } from '../../../src/entries/quorum.js';
-import { checkLinearizability, registerModel } from '../../../src/entries/testing.js';
-import { budget, seedsFor } from '../../support/budget.js';
-import { compare, recordHistory, type Reader } from './read-repair-fixtures.js';
+import { gather, readRepair } from '../../../src/entries/quorum.ts';
+import { checkLinearizability, registerModel } from '../../../src/entries/testing.ts';
+import { budget, seedsFor } from '../../support/budget.ts';
+import { compare, recordHistory, type Reader } from './read-repair-fixtures.ts';
 
 /** A quorum read without the write-back phase. */
 const plain: Reader = async ({ clock, read }, { read: system }) => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { TimeoutError, type NodeId } from '../../../src/entries/core.js';
+import { TimeoutError, type NodeId } from '../../../src/entries/core.ts';
 import {
   DisjointQuorumsError,
   majority,
@@ -10,9 +10,9 @@ import {
   type QuorumSystem,
   type ReadRepairOptions,
   type ReadWriteSystem,
-} from '../../../src/entries/quorum.js';
-import { ambiguousError, CountingClock, definiteError, watch, type PromiseOutcome } from './scripted.js';
-import { three } from './read-repair-fixtures.js';
+} from '../../../src/entries/quorum.ts';
+import { ambiguousError, CountingClock, definiteError, watch, type PromiseOutcome } from './scripted.ts';
+import { three } from './read-repair-fixtures.ts';
 
 /** A replica's behaviour: its version, its read and write delays, and whether writes fail or hang. */
 type ReplicaScript = readonly [version: number, readMs: number, writeMs: number, writes?: 'fails' | 'never'];

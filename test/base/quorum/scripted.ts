@@ -1,5 +1,5 @@
-import { QuorateError, type Cancel, type NodeId } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { QuorateError, type Cancel, type NodeId } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 /** A virtual clock that counts its armed timers. */
 export class CountingClock extends VirtualClock {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { choose, gather, or, sloppyQuorum } from '../../../src/entries/quorum.js';
-import { CountingClock, script, ScriptedMembers, watch } from './scripted.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { choose, gather, or, sloppyQuorum } from '../../../src/entries/quorum.ts';
+import { CountingClock, script, ScriptedMembers, watch } from './scripted.ts';
 
 interface Scenario {
   /** The script of the homes a, b and c, followed by that of the fallbacks. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { InvalidOptionError, type NodeId } from '../../../src/entries/core.js';
+import { InvalidOptionError, type NodeId } from '../../../src/entries/core.ts';
 import {
   Hints,
   majority,
@@ -9,8 +9,8 @@ import {
   type Gathered,
   type Held,
   type SloppyQuorumOptions,
-} from '../../../src/entries/quorum.js';
-import { ambiguousError, definiteError, ScriptedMembers, script, watch, type PromiseOutcome } from './scripted.js';
+} from '../../../src/entries/quorum.ts';
+import { ambiguousError, definiteError, ScriptedMembers, script, watch, type PromiseOutcome } from './scripted.ts';
 
 const homes = majority(['a', 'b', 'c']);
 

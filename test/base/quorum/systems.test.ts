@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { InvalidOptionError } from '../../../src/entries/core.js';
+import { InvalidOptionError } from '../../../src/entries/core.ts';
 import {
   and,
   choose,
@@ -23,9 +23,9 @@ import {
   wall,
   weighted,
   type QuorumSystem,
-} from '../../../src/entries/quorum.js';
-import { budget } from '../../support/budget.js';
-import { anySystem, naiveIsQuorum, minimalQuorums, subsets } from './naive.js';
+} from '../../../src/entries/quorum.ts';
+import { budget } from '../../support/budget.ts';
+import { anySystem, naiveIsQuorum, minimalQuorums, subsets } from './naive.ts';
 
 /** The minimal quorums as sorted strings. */
 function quorumsOf(system: QuorumSystem): string[] {

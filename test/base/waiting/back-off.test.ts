@@ -5,10 +5,10 @@ import {
   retryForever,
   retryTemporary,
   withTimeout,
-} from '../../../src/base/waiting/index.js';
-import { processHolds } from '../../../src/base/waiting/process-hold.js';
-import { ClosedError, InvalidOptionError, systemClock, TimeoutError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+} from '../../../src/base/waiting/index.ts';
+import { processHolds } from '../../../src/base/waiting/process-hold.ts';
+import { ClosedError, InvalidOptionError, systemClock, TimeoutError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 const backoff = { backoffMs: 100, maxBackoffMs: 500 };
 const temporary = new TimeoutError('the server', 1);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { Batch, sleep } from '../../../src/base/waiting/index.js';
+import { Batch, sleep } from '../../../src/base/waiting/index.ts';
 
 it('Batch fills each batch up to the weight limit in order, and sends an oversized item alone', async () => {
   const batches: (readonly number[])[] = [];

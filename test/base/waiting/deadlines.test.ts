@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Deadlines } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { CountingClock } from '../../io/driver/counting-clock.js';
+import { Deadlines } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { CountingClock } from '../../io/driver/counting-clock.ts';
 
 /** Numbered fake calls. Each stays open until its deadline or until it is answered. */
 class Calls {

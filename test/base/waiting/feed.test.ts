@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect, it, vi } from 'vitest';
-import { Feed } from '../../../src/base/waiting/index.js';
+import { Feed } from '../../../src/base/waiting/index.ts';
 
 function open(signal?: AbortSignal) {
   let list: string[] | undefined;

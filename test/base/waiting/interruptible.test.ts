@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Interruptible } from '../../../src/base/waiting/index.js';
+import { Interruptible } from '../../../src/base/waiting/index.ts';
 
 const never = (): Promise<never> => new Promise(() => {});
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { deferred, KeyedMutex, sleep } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { deferred, KeyedMutex, sleep } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 it('`KeyedMutex` does not start later calls early when a queued call is aborted', async () => {
   const clock = new VirtualClock();

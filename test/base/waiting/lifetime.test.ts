@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Lifetime } from '../../../src/base/waiting/lifetime.js';
-import { deferred } from '../../../src/base/waiting/timeout.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { Lifetime } from '../../../src/base/waiting/lifetime.ts';
+import { deferred } from '../../../src/base/waiting/timeout.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 const settle = () => new VirtualClock().run(1);
 

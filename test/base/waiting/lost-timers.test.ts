@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { inMicrotask } from '../../../src/base/core/microtask.js';
-import { mayLoseTimers, systemClock } from '../../../src/base/core/system.js';
-import { Deadlines } from '../../../src/base/waiting/deadlines.js';
-import { ServerQueue, tagWithWaitKey } from '../../../src/traffic/balancer/layers/server-queue.js';
-import { OverloadedError } from '../../../src/base/core/errors.js';
-import { Cache } from '../../../src/traffic/cache/cache.js';
-import { LeakyQueue } from '../../../src/traffic/resilience/limits/leaky-queue.js';
+import { inMicrotask } from '../../../src/base/core/microtask.ts';
+import { mayLoseTimers, systemClock } from '../../../src/base/core/system.ts';
+import { Deadlines } from '../../../src/base/waiting/deadlines.ts';
+import { ServerQueue, tagWithWaitKey } from '../../../src/traffic/balancer/layers/server-queue.ts';
+import { OverloadedError } from '../../../src/base/core/errors.ts';
+import { Cache } from '../../../src/traffic/cache/cache.ts';
+import { LeakyQueue } from '../../../src/traffic/resilience/limits/leaky-queue.ts';
 
 const discardTimers = (): void => void vi.useRealTimers().useFakeTimers();
 const never = (): Promise<never> => new Promise(() => {});

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LIKELY_TIMESTAMP_MS, decideRetry } from '../../../src/base/waiting/retry-decision.js';
+import { LIKELY_TIMESTAMP_MS, decideRetry } from '../../../src/base/waiting/retry-decision.ts';
 
 it.each([
   [LIKELY_TIMESTAMP_MS - 1, LIKELY_TIMESTAMP_MS - 1],

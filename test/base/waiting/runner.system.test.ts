@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { Runner } from '../../../src/base/waiting/runner.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { Runner } from '../../../src/base/waiting/runner.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 it('`Runner` reports stuck handlers every minute, and calls `onStuck` for at most 1,000 at a time', async () => {
   const clock = new VirtualClock();

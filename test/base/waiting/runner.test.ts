@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { Attempt, checkMaxStuck, Runner } from '../../../src/base/waiting/runner.js';
-import { FinalError, RetryLaterError, decideRetry } from '../../../src/base/waiting/retry-decision.js';
+import { Attempt, checkMaxStuck, Runner } from '../../../src/base/waiting/runner.ts';
+import { FinalError, RetryLaterError, decideRetry } from '../../../src/base/waiting/retry-decision.ts';
 
 const rules = { backoffMs: 10, maxBackoffMs: 10 };
 

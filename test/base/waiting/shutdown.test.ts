@@ -2,9 +2,9 @@ import { EventEmitter } from 'node:events';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClosedError, systemClock } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
-import type * as Shutdown from '../../../src/base/waiting/shutdown.js';
-import { addWork, closeAfterDrain, resetWork } from '../../../src/base/waiting/work.js';
-import { catchWarnings } from '../../support/warnings.js';
+import type * as Shutdown from '../../../src/base/waiting/shutdown.ts';
+import { addWork, closeAfterDrain, resetWork } from '../../../src/base/waiting/work.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 const STOP_MS = 700;
 let copies = 0;

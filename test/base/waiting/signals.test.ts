@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { checkSignal, onAbort } from '../../../src/base/waiting/index.js';
-import { linkAbortToBody, hasStreamingBody } from '../../../src/base/waiting/signals.js';
+import { checkSignal, onAbort } from '../../../src/base/waiting/index.ts';
+import { linkAbortToBody, hasStreamingBody } from '../../../src/base/waiting/signals.ts';
 
 it('onAbort runs every callback that is still registered, using one listener per signal', () => {
   const controller = new AbortController();

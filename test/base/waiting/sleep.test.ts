@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { sleepInBackground, WakeablePause } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { sleepInBackground, WakeablePause } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 it('sleeps that share a signal add only one listener, and all end on abort', async () => {
   const clock = new VirtualClock();

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { StoreCalls } from '../../../src/base/waiting/store-calls.js';
-import { CLOSE_MS, DRAIN_MS } from '../../../src/base/waiting/work.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { StoreCalls } from '../../../src/base/waiting/store-calls.ts';
+import { CLOSE_MS, DRAIN_MS } from '../../../src/base/waiting/work.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 const LIMIT_MS = DRAIN_MS + CLOSE_MS;
 const ABANDONED = { code: 'closed', outcome: 'unknown' };

@@ -7,11 +7,11 @@ import {
   unlessAborted,
   waitAtMost,
   withTimeout,
-} from '../../../src/base/waiting/index.js';
-import { processHolds } from '../../../src/base/waiting/process-hold.js';
-import { systemClock } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { busyClock } from '../../support/busy-clock.js';
+} from '../../../src/base/waiting/index.ts';
+import { processHolds } from '../../../src/base/waiting/process-hold.ts';
+import { systemClock } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { busyClock } from '../../support/busy-clock.ts';
 
 const never = (): Promise<never> => new Promise(() => {});
 const errorOf = (call: Promise<unknown>): Promise<unknown> => call.catch((error: unknown) => error);

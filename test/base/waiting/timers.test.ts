@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { onDeadline } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { BusyLoopClock } from '../core/busy-loop-clock.js';
+import { onDeadline } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { BusyLoopClock } from '../core/busy-loop-clock.ts';
 
 describe('onDeadline', () => {
   it('runs the callback only after input that has already arrived is processed', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { applySteps } from './apply-steps.js';
+import { applySteps } from './apply-steps.ts';
 
 const CHANGELOG = `# Changelog
 

@@ -4,12 +4,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { exportLastRelease } from '../../../scripts/release/last.js';
-import { expectedLines, printedLines } from '../../tooling/example-output.js';
-import { withServers } from '../../tooling/example-servers.js';
+import { expectedLines, printedLines } from '../../tooling/example-output.ts';
+import { withServers } from '../../tooling/example-servers.ts';
 import { CHECKOUT, temporaryFolder } from '../lib/environment.mjs';
-import { applySteps } from './apply-steps.js';
+import { applySteps } from './apply-steps.ts';
 import { fileNameOf, PAGES, readPrograms } from './programs.mjs';
-import { STEPS } from './steps.js';
+import { STEPS } from './steps.ts';
 
 /** A user's strict project. It does not extend ours, so that a change of our settings cannot hide a break. */
 const COMPILER_OPTIONS = {

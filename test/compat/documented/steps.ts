@@ -1,4 +1,4 @@
-import type { Steps } from './apply-steps.js';
+import type { Steps } from './apply-steps.ts';
 
 /**
  * The edits that the last release's programs need. Each key is the title of an upgrade step in the changelog's table.

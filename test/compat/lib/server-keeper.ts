@@ -1,6 +1,6 @@
 // Runs one server for servers.mjs, and removes it when the parent process exits or is killed.
 import { once } from 'node:events';
-import { isInstalled } from '../../support/servers/installed.js';
+import { isInstalled } from '../../support/servers/installed.ts';
 
 /**
  * etcd derives its cluster id, which fencing tokens carry, from the advertised peer URL. So the URL is fixed, and
@@ -17,35 +17,35 @@ const LONG_SESSIONS = { maxSessionTimeout: 86_400_000 };
 // Imported lazily, because each server module loads a driver.
 const KINDS = {
   postgres: {
-    start: async () => await (await import('../../support/servers/postgres.js')).startPostgres(),
+    start: async () => await (await import('../../support/servers/postgres.ts')).startPostgres(),
     url: 'postgres://postgres@127.0.0.1:PORT/postgres',
   },
   redis: {
-    start: async () => await (await import('../../support/servers/redis.js')).startRedis(),
+    start: async () => await (await import('../../support/servers/redis.ts')).startRedis(),
     url: 'redis://127.0.0.1:PORT',
   },
   nats: {
-    start: async () => await (await import('../../support/servers/nats.js')).startNats(),
+    start: async () => await (await import('../../support/servers/nats.ts')).startNats(),
     url: 'nats://127.0.0.1:PORT',
   },
   mariadb: {
-    start: async () => await (await import('../../support/servers/mariadb.js')).startMariadb(),
+    start: async () => await (await import('../../support/servers/mariadb.ts')).startMariadb(),
     url: 'mysql://root@127.0.0.1:PORT/test',
   },
   mysql: {
-    start: async () => await (await import('../../support/servers/mysql.js')).startMysql(),
+    start: async () => await (await import('../../support/servers/mysql.ts')).startMysql(),
     url: 'mysql://root@127.0.0.1:PORT/test',
   },
   etcd: {
-    start: async () => await (await import('../../support/servers/etcd.js')).startEtcd({ args: ETCD_MEMBER }),
+    start: async () => await (await import('../../support/servers/etcd.ts')).startEtcd({ args: ETCD_MEMBER }),
     url: 'http://127.0.0.1:PORT',
   },
   consul: {
-    start: async () => await (await import('../../support/servers/consul.js')).startConsul({ settings: CONSUL_NODE }),
+    start: async () => await (await import('../../support/servers/consul.ts')).startConsul({ settings: CONSUL_NODE }),
     url: 'http://127.0.0.1:PORT',
   },
   zookeeper: {
-    start: async () => await (await import('../../support/servers/zookeeper.js')).startZooKeeper(LONG_SESSIONS),
+    start: async () => await (await import('../../support/servers/zookeeper.ts')).startZooKeeper(LONG_SESSIONS),
     url: '127.0.0.1:PORT',
   },
 };

@@ -3,11 +3,11 @@ import { expect, it, onTestFinished } from 'vitest';
 import { AgentWeights, ReportedWeights, RoundRobin } from 'quorate/balancer';
 import { kubernetesEndpoints } from 'quorate/kubernetes';
 import type { Row } from 'quorate/sql';
-import { RETRY_MS, Target } from '../../../src/io/transport/udp/target.js';
-import { mysqlProbe } from '../../../src/services/replicas/probes/mysql.js';
-import { FakeDns, records } from '../../traffic/health/fake-dns.js';
-import { MockApi, slice, type Reply } from '../../traffic/kubernetes/mock-api.js';
-import { describeFollower, failure, latestOf, Source, upTo } from './rules.js';
+import { RETRY_MS, Target } from '../../../src/io/transport/udp/target.ts';
+import { mysqlProbe } from '../../../src/services/replicas/probes/mysql.ts';
+import { FakeDns, records } from '../../traffic/health/fake-dns.ts';
+import { MockApi, slice, type Reply } from '../../traffic/kubernetes/mock-api.ts';
+import { describeFollower, failure, latestOf, Source, upTo } from './rules.ts';
 
 const addresses = (count: number): string[] => upTo(count).map((host) => `10.0.0.${host}`);
 

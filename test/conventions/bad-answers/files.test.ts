@@ -6,12 +6,12 @@ import { z } from 'zod';
 import { openConfig, type Config } from 'quorate/config';
 import { file } from 'quorate/config/node';
 import { VirtualClock } from 'quorate/testing';
-import { TlsReloader } from '../../../src/replication/state/node/tls-files.js';
-import { volumeFile } from '../../../src/replication/state/node/volume-file.js';
-import { Versions } from '../../../src/tools/supervisor/agent/versions.js';
-import { checkToken, ServiceAccountFiles } from '../../../src/traffic/kubernetes/node/credentials.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { describeFollower, describeReader } from './rules.js';
+import { TlsReloader } from '../../../src/replication/state/node/tls-files.ts';
+import { volumeFile } from '../../../src/replication/state/node/volume-file.ts';
+import { Versions } from '../../../src/tools/supervisor/agent/versions.ts';
+import { checkToken, ServiceAccountFiles } from '../../../src/traffic/kubernetes/node/credentials.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { describeFollower, describeReader } from './rules.ts';
 
 type Damage = (path: string) => void;
 

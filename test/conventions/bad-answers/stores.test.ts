@@ -9,17 +9,17 @@ import { connectEtcd } from 'quorate/coordination/etcd';
 import { QuorateError } from 'quorate/core';
 import { Fleet } from 'quorate/supervisor';
 import { VirtualClock } from 'quorate/testing';
-import { RedisConnections } from '../../../src/io/redis/connections.js';
-import { checkScriptOptions } from '../../../src/io/redis/script-client.js';
-import { Bucket } from '../../../src/services/coordination/nats/bucket.js';
-import { firstRowIfAllowed } from '../../../src/services/coordination/postgres/statements.js';
-import { countKeys } from '../../../src/services/coordination/create-store.js';
-import { onFakeNats, onFakeZooKeeper } from '../../services/coordination/on-mocks.js';
-import { Owners } from '../../services/coordination/owners.js';
-import { FakeNatsBuckets } from '../../support/servers/fake-nats-buckets.js';
-import { FakeZooKeeper } from '../../support/servers/fake-zookeeper.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { describeFollower, describeReader, failure, latestOf, Source, upTo } from './rules.js';
+import { RedisConnections } from '../../../src/io/redis/connections.ts';
+import { checkScriptOptions } from '../../../src/io/redis/script-client.ts';
+import { Bucket } from '../../../src/services/coordination/nats/bucket.ts';
+import { firstRowIfAllowed } from '../../../src/services/coordination/postgres/statements.ts';
+import { countKeys } from '../../../src/services/coordination/create-store.ts';
+import { onFakeNats, onFakeZooKeeper } from '../../services/coordination/on-mocks.ts';
+import { Owners } from '../../services/coordination/owners.ts';
+import { FakeNatsBuckets } from '../../support/servers/fake-nats-buckets.ts';
+import { FakeZooKeeper } from '../../support/servers/fake-zookeeper.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { describeFollower, describeReader, failure, latestOf, Source, upTo } from './rules.ts';
 
 /** The reads of a store whose keys are `k/1` and so on, and in which `k/1` holds the number of keys. */
 const READS: Readonly<Record<string, (store: CoordinationStore) => Promise<number | undefined>>> = {

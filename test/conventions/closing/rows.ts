@@ -1,8 +1,8 @@
-import replication from './replication.js';
-import { resourceRows } from './resources.js';
-import type { ClosingRows } from './scene.js';
-import services from './services.js';
-import traffic from './traffic.js';
+import replication from './replication.ts';
+import { resourceRows } from './resources.ts';
+import type { ClosingRows } from './scene.ts';
+import services from './services.ts';
+import traffic from './traffic.ts';
 
 export const rows: ClosingRows = { ...replication, ...services, ...traffic };
 

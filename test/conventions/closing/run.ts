@@ -1,10 +1,10 @@
 import { onTestFinished } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { reasonOf } from '../../../src/base/core/reason.js';
-import { DRAIN_MS, CLOSE_MS } from '../../../src/base/waiting/work.js';
-import { isQuorateError } from '../../../src/entries/core.js';
-import { nextTurn } from '../../support/next-turn.js';
-import { Scene, type Closable, type ClosingRows, type Opened } from './scene.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { reasonOf } from '../../../src/base/core/reason.ts';
+import { DRAIN_MS, CLOSE_MS } from '../../../src/base/waiting/work.ts';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { nextTurn } from '../../support/next-turn.ts';
+import { Scene, type Closable, type ClosingRows, type Opened } from './scene.ts';
 
 /** Each step begins its closings in one tick, and the next step begins when all of them have settled. */
 type Steps = (() => unknown)[][];

@@ -1,19 +1,19 @@
 import Sqlite from 'libsql';
-import { deferred, unlessAborted } from '../../../src/base/waiting/index.js';
-import { createStore, type CoordinationStore } from '../../../src/entries/coordination.js';
-import { ClosedError, pause, type Cancel, type Journal, type Transport } from '../../../src/entries/core.js';
-import { Jobs } from '../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { Database } from '../../../src/entries/sql.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { Streams } from '../../../src/entries/stream.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { EngineCalls } from '../../../src/io/client/engine-calls.js';
-import { sqliteQuery } from '../../../src/io/sql/sqlite-query.js';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
-import { clientOf } from '../../services/coordination/owners.js';
+import { deferred, unlessAborted } from '../../../src/base/waiting/index.ts';
+import { createStore, type CoordinationStore } from '../../../src/entries/coordination.ts';
+import { ClosedError, pause, type Cancel, type Journal, type Transport } from '../../../src/entries/core.ts';
+import { Jobs } from '../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { Database } from '../../../src/entries/sql.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { Streams } from '../../../src/entries/stream.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { EngineCalls } from '../../../src/io/client/engine-calls.ts';
+import { sqliteQuery } from '../../../src/io/sql/sqlite-query.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { MemoryStreamEngine } from '../../../src/services/stream/memory.ts';
+import { clientOf } from '../../services/coordination/owners.ts';
 
 export interface Closable extends Partial<AsyncDisposable & Disposable> {
   close(): unknown;

@@ -1,8 +1,8 @@
 import { onTestFinished } from 'vitest';
-import type { EndpointSource, Members, Transport } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { createTransport } from '../../../src/entries/transport/custom.js';
-import { nextTurn } from '../../support/next-turn.js';
+import type { EndpointSource, Members, Transport } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { createTransport } from '../../../src/entries/transport/custom.ts';
+import { nextTurn } from '../../support/next-turn.ts';
 
 /** Names that every source can list and every consumer can use. The process under test is `A`. */
 export const [A, B, C] = ['10.0.0.1:80', '10.0.0.2:80', '10.0.0.3:80'] as const;

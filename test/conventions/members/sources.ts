@@ -1,16 +1,16 @@
-import { MemberRegistry, memoryStore, Registry } from '../../../src/entries/coordination.js';
-import { Heartbeats } from '../../../src/entries/detector/heartbeats.js';
-import { dnsEndpoints } from '../../../src/entries/health/node.js';
-import type { LogNode } from '../../../src/entries/host.js';
-import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
-import { memberEndpoints, Membership } from '../../../src/entries/membership.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { FakeDns } from '../../traffic/health/fake-dns.js';
-import { MockApi, slice } from '../../traffic/kubernetes/mock-api.js';
-import { A, B, C, namesIn, type Scene, type SourceRow } from './scene.js';
+import { MemberRegistry, memoryStore, Registry } from '../../../src/entries/coordination.ts';
+import { Heartbeats } from '../../../src/entries/detector/heartbeats.ts';
+import { dnsEndpoints } from '../../../src/entries/health/node.ts';
+import type { LogNode } from '../../../src/entries/host.ts';
+import { kubernetesEndpoints } from '../../../src/entries/kubernetes.ts';
+import { memberEndpoints, Membership } from '../../../src/entries/membership.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { FakeDns } from '../../traffic/health/fake-dns.ts';
+import { MockApi, slice } from '../../traffic/kubernetes/mock-api.ts';
+import { A, B, C, namesIn, type Scene, type SourceRow } from './scene.ts';
 
 export const stateMachine = { apply: (commands: readonly unknown[]) => commands.map(() => null) };
 

@@ -1,5 +1,5 @@
 import * as all from 'quorate/balancer';
-import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
 
 type Strategy = new (nodes: all.NodesLike, options?: object) => all.Balancer;
 

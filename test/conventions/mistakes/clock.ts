@@ -1,5 +1,5 @@
 import { HybridClock } from 'quorate/clock';
-import { untyped, type Mistakes } from '../mistake.js';
+import { untyped, type Mistakes } from '../mistake.ts';
 
 export default {
   'the storeBound of a HybridClock': [

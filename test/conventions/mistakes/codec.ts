@@ -1,5 +1,5 @@
 import { messagePackCodec } from 'quorate/codec';
-import type { Mistakes } from '../mistake.js';
+import type { Mistakes } from '../mistake.ts';
 
 const truncatedEmoji = (length: number): string => '😀'.repeat(length).slice(0, length);
 const codec = messagePackCodec();

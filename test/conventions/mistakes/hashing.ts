@@ -4,7 +4,7 @@ import * as hashing from 'quorate/hashing';
 import type { KeyHash, KeyLike, NodesLike } from 'quorate/hashing';
 import { ketamaRing } from 'quorate/hashing/node';
 import { checkEpoch, newerMap, planMoves, rebalance, Rebalancer, ShardMap } from 'quorate/hashing/sharding';
-import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
 
 const { BoundedLoads, hashKey128, hashKey32, HashRing, jump, KetamaRing, Maglev, spreadOverZones } = hashing;
 const nodes = ['a', 'b', 'c'];

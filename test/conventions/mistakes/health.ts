@@ -1,9 +1,9 @@
 import { allOf, HealthChecks, heartbeatHealth, OutlierDetector, rollingRestart } from 'quorate/health';
 import { dnsEndpoints, httpCheck } from 'quorate/health/node';
-import { warnOnce } from '../../../src/base/core/report.js';
-import { createResultInterpreter } from '../../../src/traffic/health/check-results.js';
-import { createTargetResolver } from '../../../src/traffic/health/node/checks.js';
-import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+import { warnOnce } from '../../../src/base/core/report.ts';
+import { createResultInterpreter } from '../../../src/traffic/health/check-results.ts';
+import { createTargetResolver } from '../../../src/traffic/health/node/checks.ts';
+import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
 
 async function passes(answer: unknown, options: object = {}): Promise<boolean> {
   const atOnce = { firstCheckWithinMs: 0, healthyThreshold: 1, unhealthyThreshold: 1 };

@@ -5,7 +5,7 @@ import * as id from 'quorate/id';
 import { localGpid } from 'quorate/id/node';
 import { Membership } from 'quorate/membership';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
 
 const early = '10.0.0.1:80:900:7';
 const later = '10.0.0.1:80:1000:7';

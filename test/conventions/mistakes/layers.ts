@@ -1,7 +1,7 @@
 import { EarliestDeadlineFirst, replaceNodes, type Balancer } from 'quorate/balancer';
 import * as layers from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
-import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
 
 const make = (): Balancer => new EarliestDeadlineFirst();
 const asyncFalse = untyped(() => Promise.resolve(false));

@@ -1,6 +1,6 @@
 import * as quorum from 'quorate/quorum';
 import * as analysis from 'quorate/quorum/analysis';
-import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
 
 const { committedIndex, gather, Hints, majority, reached, readRepair, sloppyQuorum } = quorum;
 const members = ['a', 'b', 'c'];

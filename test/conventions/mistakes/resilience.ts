@@ -9,7 +9,7 @@ import {
   wrap,
 } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { untyped, type Mistakes } from '../mistake.js';
+import { untyped, type Mistakes } from '../mistake.ts';
 const nothing = untyped(() => {});
 const rule = { limit: 10, windowMs: 1000, clock: new VirtualClock() };
 const degradation = (): Degradation => new Degradation({ levels: [1], features: { search: { offFrom: 1 } } });

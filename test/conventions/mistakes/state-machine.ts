@@ -7,8 +7,8 @@ import { majority } from 'quorate/quorum';
 import { RaftNode } from 'quorate/raft';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { withStore } from '../../services/primary-backup/node-store.js';
-import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+import { withStore } from '../../services/primary-backup/node-store.ts';
+import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
 
 /* All replicated logs share these checks, so only Raft is used here. snapshot-contract.test.ts covers each log. */
 

@@ -1,7 +1,7 @@
 import { RoundRobin } from 'quorate/balancer';
 import { tcpProxy, type TcpProxy } from 'quorate/balancer/node';
-import { dial, startProxy, readToEnd } from '../../traffic/tcp/loopback.js';
-import { untyped, type Mistake, type Mistakes } from '../mistake.js';
+import { dial, startProxy, readToEnd } from '../../traffic/tcp/loopback.ts';
+import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
 
 /** A placeholder address that no test connects to. */
 const SERVER = '127.0.0.1:1883';

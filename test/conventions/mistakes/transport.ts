@@ -1,6 +1,6 @@
 import { createTransport, type CustomTransport } from 'quorate/transport/custom';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { untyped, type Mistakes } from '../mistake.js';
+import { untyped, type Mistakes } from '../mistake.ts';
 
 const open = (options: object = {}): CustomTransport => createTransport({ id: 'a', send() {}, ...options });
 

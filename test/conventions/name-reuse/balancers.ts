@@ -3,10 +3,10 @@ import { expect } from 'vitest';
 import * as strategies from 'quorate/balancer';
 import { PeakEwma, RoundRobin, type Balancer } from 'quorate/balancer';
 import * as layers from 'quorate/balancer/layers';
-import { sendByte, refusingAddress, tunnel } from '../../traffic/tcp/loopback.js';
-import type { Rows } from '../parts.js';
-import type { Row } from '../table.js';
-import tables from '../tables/balancer.js';
+import { sendByte, refusingAddress, tunnel } from '../../traffic/tcp/loopback.ts';
+import type { Rows } from '../parts.ts';
+import type { Row } from '../table.ts';
+import tables from '../tables/balancer.ts';
 
 /** A row for each balancer class that a module exports. The export table has the options that a class requires. */
 function rowsOfClasses(module: object, rows: Readonly<Record<string, Row>>): Rows[string] {

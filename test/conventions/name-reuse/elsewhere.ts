@@ -1,4 +1,4 @@
-import type { Elsewhere } from '../parts.js';
+import type { Elsewhere } from '../parts.ts';
 
 // Each engine or transport runs these conformance suites in its own folder.
 const SUITES = '../src/tools/testing/conformance';

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import * as hashing from 'quorate/hashing';
 import { BoundedLoads, type ConsistentHash } from 'quorate/hashing';
 import { ketamaRing, md5 } from 'quorate/hashing/node';
-import type { Rows } from '../parts.js';
+import type { Rows } from '../parts.ts';
 
 type HashClass = new (nodes: string[], options?: object) => ConsistentHash;
 

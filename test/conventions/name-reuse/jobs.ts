@@ -2,10 +2,10 @@ import { expect } from 'vitest';
 import type { Job } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { VirtualClock } from 'quorate/testing';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { drive } from '../../services/jobs/drive.js';
-import { World } from '../../services/jobs/world.js';
-import type { Rows } from '../parts.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { drive } from '../../services/jobs/drive.ts';
+import { World } from '../../services/jobs/world.ts';
+import type { Rows } from '../parts.ts';
 
 /** Removes a running job, which is replaced after `afterMs`. Returns the job that has its id in the end. */
 async function removeWhileReplaced({ afterMs }: { readonly afterMs: number }) {

@@ -3,15 +3,15 @@ import type { Journal } from 'quorate/core';
 import { openSession, type Proposer } from 'quorate/host/sessions';
 import { MergeState } from 'quorate/merge';
 import { VirtualClock } from 'quorate/testing';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { checkpoint, pendingCheckpoint } from '../../../src/io/driver/checkpoint.js';
-import { recordChunks } from '../../../src/io/driver/record-checkpoints.js';
-import { OpenCalls } from '../../../src/io/requests/open-calls.js';
-import { YoungRuns } from '../../../src/replication/merge/replica/young-runs.js';
-import { memberOf, MembershipHarness, runOf } from '../../replication/membership/machine-harness.js';
-import { bytes, Log } from '../../replication/sessions/ledger.js';
-import { nextTurn } from '../../support/next-turn.js';
-import type { Rows } from '../parts.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { checkpoint, pendingCheckpoint } from '../../../src/io/driver/checkpoint.ts';
+import { recordChunks } from '../../../src/io/driver/record-checkpoints.ts';
+import { OpenCalls } from '../../../src/io/requests/open-calls.ts';
+import { YoungRuns } from '../../../src/replication/merge/replica/young-runs.ts';
+import { memberOf, MembershipHarness, runOf } from '../../replication/membership/machine-harness.ts';
+import { bytes, Log } from '../../replication/sessions/ledger.ts';
+import { nextTurn } from '../../support/next-turn.ts';
+import type { Rows } from '../parts.ts';
 
 export default {
   host: {

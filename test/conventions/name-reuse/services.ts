@@ -3,19 +3,19 @@ import { createStore } from 'quorate/coordination';
 import { VirtualClock } from 'quorate/testing';
 import { saga, type Step } from 'quorate/transaction';
 import { toRabbitMq } from 'quorate/transaction/rabbitmq';
-import { deferred, sleep } from '../../../src/base/waiting/index.js';
-import { Link } from '../../../src/services/engine-client/link.js';
-import { Topics } from '../../../src/services/stream/kafka/topics.js';
-import { Sweeper } from '../../../src/services/stream/sweeper.js';
-import { resolveTarget } from '../../../src/services/transaction/messages/target.js';
-import { WatchRecorder } from '../../../src/tools/testing/conformance/store-fixture.js';
-import { Owners } from '../../services/coordination/owners.js';
-import { drive } from '../../services/jobs/drive.js';
-import { never, range } from '../../services/jobs/world.js';
-import { infoOf } from '../../services/stream/samples.js';
-import { Scene } from '../../services/transaction/coordinator/scene.js';
-import { MockAmqp } from '../../services/transaction/rabbitmq/mock-amqp.js';
-import type { Rows } from '../parts.js';
+import { deferred, sleep } from '../../../src/base/waiting/index.ts';
+import { Link } from '../../../src/services/engine-client/link.ts';
+import { Topics } from '../../../src/services/stream/kafka/topics.ts';
+import { Sweeper } from '../../../src/services/stream/sweeper.ts';
+import { resolveTarget } from '../../../src/services/transaction/messages/target.ts';
+import { WatchRecorder } from '../../../src/tools/testing/conformance/store-fixture.ts';
+import { Owners } from '../../services/coordination/owners.ts';
+import { drive } from '../../services/jobs/drive.ts';
+import { never, range } from '../../services/jobs/world.ts';
+import { infoOf } from '../../services/stream/samples.ts';
+import { Scene } from '../../services/transaction/coordinator/scene.ts';
+import { MockAmqp } from '../../services/transaction/rabbitmq/mock-amqp.ts';
+import type { Rows } from '../parts.ts';
 
 export default {
   coordination: {

@@ -2,11 +2,11 @@ import { expect, onTestFinished, vi } from 'vitest';
 import { HealthChecks } from 'quorate/health';
 import { balancedFetch } from 'quorate/http';
 import { VirtualClock } from 'quorate/testing';
-import { ServerPool } from '../../../src/traffic/http/server-pool.js';
-import { never } from '../../services/jobs/world.js';
-import { runOf } from '../../traffic/detector/heartbeats/any-message.js';
-import { MachineRun } from '../../traffic/detector/heartbeats/machine-run.js';
-import type { Rows } from '../parts.js';
+import { ServerPool } from '../../../src/traffic/http/server-pool.ts';
+import { never } from '../../services/jobs/world.ts';
+import { runOf } from '../../traffic/detector/heartbeats/any-message.ts';
+import { MachineRun } from '../../traffic/detector/heartbeats/machine-run.ts';
+import type { Rows } from '../parts.ts';
 
 export default {
   health: {

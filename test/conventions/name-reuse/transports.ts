@@ -5,12 +5,12 @@ import { VirtualClock } from 'quorate/testing';
 import { createTransport } from 'quorate/transport/custom';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { openPortTransport } from 'quorate/transport/worker';
-import { Counters } from '../../../src/io/transport/counters.js';
-import { encodePacket } from '../../../src/io/transport/custom/packet.js';
-import { GossipConnections } from '../../../src/io/transport/gossip/streams.js';
-import { nextTurn } from '../../support/next-turn.js';
-import { startListener } from '../../traffic/tcp/loopback.js';
-import type { Rows } from '../parts.js';
+import { Counters } from '../../../src/io/transport/counters.ts';
+import { encodePacket } from '../../../src/io/transport/custom/packet.ts';
+import { GossipConnections } from '../../../src/io/transport/gossip/streams.ts';
+import { nextTurn } from '../../support/next-turn.ts';
+import { startListener } from '../../traffic/tcp/loopback.ts';
+import type { Rows } from '../parts.ts';
 
 export default {
   'transport/memory': {

@@ -1,9 +1,9 @@
 // The outcome rule: a call that rejects with the outcome `failed` has had no effect, and will have none.
 import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
-import { meaningOf } from '../../../src/entries/core.js';
-import type { Fault } from './faults.js';
-import { Trial } from './trial.js';
+import { meaningOf } from '../../../src/entries/core.ts';
+import type { Fault } from './faults.ts';
+import { Trial } from './trial.ts';
 
 /** A public call, and a view of its effect. The default view is `trial.writes`. */
 export type Scene = readonly [call: () => unknown, view?: () => unknown];

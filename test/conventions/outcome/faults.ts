@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../src/entries/core.js';
+import { QuorateError } from '../../../src/entries/core.ts';
 
 /** A fault that begins at one step of a call. */
 export interface Fault {

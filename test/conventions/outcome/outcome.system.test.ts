@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { onEachServer, type DatabaseFixture } from '../../services/transaction/databases.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startRedis } from '../../support/servers/redis.js';
-import { testTable } from './driver.js';
-import { EXEMPT } from './exempt.js';
-import { readPublicCalls } from './public-calls.js';
-import { redisTable, sqlServerTable } from './rows/servers.js';
-import { QUICK_TABLES, SLOW_TABLES } from './tables.js';
+import { onEachServer, type DatabaseFixture } from '../../services/transaction/databases.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startRedis } from '../../support/servers/redis.ts';
+import { testTable } from './driver.ts';
+import { EXEMPT } from './exempt.ts';
+import { readPublicCalls } from './public-calls.ts';
+import { redisTable, sqlServerTable } from './rows/servers.ts';
+import { QUICK_TABLES, SLOW_TABLES } from './tables.ts';
 
 // `outcome.test.ts` runs the quick tables.
 describe.each(Object.entries(SLOW_TABLES))('%s', (_, table) => testTable(table));

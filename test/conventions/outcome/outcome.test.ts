@@ -1,5 +1,5 @@
 import { describe } from 'vitest';
-import { testTable } from './driver.js';
-import { QUICK_TABLES } from './tables.js';
+import { testTable } from './driver.ts';
+import { QUICK_TABLES } from './tables.ts';
 
 describe.each(Object.entries(QUICK_TABLES))('%s', (_, table) => testTable(table));

@@ -1,19 +1,19 @@
 // A call in flight rejects with the reason of its signal, so the library's own signals must not say `failed`.
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import * as c from '../../../src/entries/coordination.js';
-import { httpStatusOf, meaningOf } from '../../../src/entries/core.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { LeaseElection, LeaseMutex } from '../../../src/entries/kubernetes.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { openShards } from '../../../src/entries/shards.js';
-import { memoryStreams } from '../../../src/entries/stream.js';
-import { MemoryTransactionStore, openCoordinator, saga } from '../../../src/entries/transaction.js';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { memoryNodeOptions, noopStateMachine } from '../../replication/log/house-scenes.js';
-import { LeaseServer, type LeaseObject, type Method } from '../../services/kubernetes/api-server.js';
-import { clientOn } from '../../services/kubernetes/world.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import * as c from '../../../src/entries/coordination.ts';
+import { httpStatusOf, meaningOf } from '../../../src/entries/core.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { LeaseElection, LeaseMutex } from '../../../src/entries/kubernetes.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { openShards } from '../../../src/entries/shards.ts';
+import { memoryStreams } from '../../../src/entries/stream.ts';
+import { MemoryTransactionStore, openCoordinator, saga } from '../../../src/entries/transaction.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { memoryNodeOptions, noopStateMachine } from '../../replication/log/house-scenes.ts';
+import { LeaseServer, type LeaseObject, type Method } from '../../services/kubernetes/api-server.ts';
+import { clientOn } from '../../services/kubernetes/world.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 function setUp() {
   const time = new VirtualTime();

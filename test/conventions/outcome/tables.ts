@@ -1,11 +1,11 @@
-import type { Table } from './driver.js';
-import { coordination } from './rows/coordination.js';
-import { jobBatches, jobs } from './rows/jobs.js';
-import { attempts, clusters } from './rows/replication.js';
-import { sagas } from './rows/sagas.js';
-import { sqlite } from './rows/sql.js';
-import { longStreamCalls, streams } from './rows/streams.js';
-import { traffic } from './rows/traffic.js';
+import type { Table } from './driver.ts';
+import { coordination } from './rows/coordination.ts';
+import { jobBatches, jobs } from './rows/jobs.ts';
+import { attempts, clusters } from './rows/replication.ts';
+import { sagas } from './rows/sagas.ts';
+import { sqlite } from './rows/sql.ts';
+import { longStreamCalls, streams } from './rows/streams.ts';
+import { traffic } from './rows/traffic.ts';
 
 /** The tables of `npm test`. */
 export const QUICK_TABLES: Readonly<Record<string, Table>> = { traffic, sagas, sqlite, attempts };

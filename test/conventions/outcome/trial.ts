@@ -1,9 +1,9 @@
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { createStore, Mutex } from '../../../src/entries/coordination.js';
-import { ClosedError, systemClock } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { GatewayStatus, type Fault } from './faults.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { createStore, Mutex } from '../../../src/entries/coordination.ts';
+import { ClosedError, systemClock } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { GatewayStatus, type Fault } from './faults.ts';
 
 interface Closable {
   close(): unknown;

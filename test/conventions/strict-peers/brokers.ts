@@ -1,16 +1,16 @@
 import type { ConnectionOptions } from 'node:tls';
 import { expect, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { checkServerOptions } from '../../../src/io/client/settings.js';
-import { Bucket } from '../../../src/services/coordination/nats/bucket.js';
-import { dial } from '../../../src/services/coordination/nats/dial.js';
-import { MAX_PAGE_BYTES } from '../../../src/services/stream/engine.js';
-import { clusterOf } from '../../../src/services/stream/kafka/cluster.js';
-import { EARLIEST, LATEST, Leaders } from '../../../src/services/stream/kafka/leaders.js';
-import { Server } from '../../../src/services/stream/nats/server.js';
-import { drive } from '../../services/jobs/drive.js';
-import { FakeKafka } from '../../services/stream/kafka/fake-kafka.js';
-import type { Rows } from '../parts.js';
+import { checkServerOptions } from '../../../src/io/client/settings.ts';
+import { Bucket } from '../../../src/services/coordination/nats/bucket.ts';
+import { dial } from '../../../src/services/coordination/nats/dial.ts';
+import { MAX_PAGE_BYTES } from '../../../src/services/stream/engine.ts';
+import { clusterOf } from '../../../src/services/stream/kafka/cluster.ts';
+import { EARLIEST, LATEST, Leaders } from '../../../src/services/stream/kafka/leaders.ts';
+import { Server } from '../../../src/services/stream/nats/server.ts';
+import { drive } from '../../services/jobs/drive.ts';
+import { FakeKafka } from '../../services/stream/kafka/fake-kafka.ts';
+import type { Rows } from '../parts.ts';
 
 function kafkaReader() {
   const clock = new VirtualClock();

@@ -14,11 +14,11 @@ import { connectKubernetes, kubernetesEndpoints } from 'quorate/kubernetes';
 import { VirtualClock } from 'quorate/testing';
 import { Notifications, sqliteDatabase } from 'quorate/transaction';
 import { openWebSocketTransport } from 'quorate/transport/websocket/node';
-import { download } from '../../../src/tools/supervisor/agent/archive.js';
-import { embeddedFixture } from '../../services/coordination/embedded/store-fixture.js';
-import { MockApi } from '../../traffic/kubernetes/mock-api.js';
-import type { Rows } from '../parts.js';
-import { httpPeer } from './peers.js';
+import { download } from '../../../src/tools/supervisor/agent/archive.ts';
+import { embeddedFixture } from '../../services/coordination/embedded/store-fixture.ts';
+import { MockApi } from '../../traffic/kubernetes/mock-api.ts';
+import type { Rows } from '../parts.ts';
+import { httpPeer } from './peers.ts';
 
 export default {
   http: {

@@ -1,8 +1,8 @@
 import { expect, vi } from 'vitest';
 import { defineService, implement, method, RequestError, rpcServer, type } from 'quorate/rpc';
 import { httpClient, httpHandler } from 'quorate/rpc/http';
-import { statusFields } from '../../../src/traffic/rpc/grpc/fields.js';
-import type { Rows } from '../parts.js';
+import { statusFields } from '../../../src/traffic/rpc/grpc/fields.ts';
+import type { Rows } from '../parts.ts';
 
 const output = type<string>();
 const shop = implement(

@@ -1,13 +1,13 @@
 import { expect, vi } from 'vitest';
 import { connectEtcd, type Fetch } from 'quorate/coordination/etcd';
 import { VirtualClock } from 'quorate/testing';
-import { checkServerOptions } from '../../../src/io/client/settings.js';
-import { createDial } from '../../../src/io/redis/connection.js';
-import { PostgresClient } from '../../../src/io/sql/postgres-client.js';
-import { ConsulClient } from '../../../src/services/coordination/consul/client.js';
-import { KeyCodec } from '../../../src/services/coordination/consul/keys.js';
-import { lockTimeoutSql } from '../../../src/services/transaction/finish.js';
-import type { Rows } from '../parts.js';
+import { checkServerOptions } from '../../../src/io/client/settings.ts';
+import { createDial } from '../../../src/io/redis/connection.ts';
+import { PostgresClient } from '../../../src/io/sql/postgres-client.ts';
+import { ConsulClient } from '../../../src/services/coordination/consul/client.ts';
+import { KeyCodec } from '../../../src/services/coordination/consul/keys.ts';
+import { lockTimeoutSql } from '../../../src/services/transaction/finish.ts';
+import type { Rows } from '../parts.ts';
 
 export default {
   'coordination/etcd': {

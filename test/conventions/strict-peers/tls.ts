@@ -18,10 +18,10 @@ import { connectNatsStreams } from 'quorate/stream/nats';
 import { connectRedisStreams } from 'quorate/stream/redis';
 import { VirtualClock } from 'quorate/testing';
 import { openWebSocketTransport } from 'quorate/transport/websocket/node';
-import { authority } from '../../io/transport/tls-setup.js';
-import { spinUntil } from '../../support/until.js';
-import type { Rows } from '../parts.js';
-import { httpPeer, identity, tlsPeer, type Protocol } from './peers.js';
+import { authority } from '../../io/transport/tls-setup.ts';
+import { spinUntil } from '../../support/until.ts';
+import type { Rows } from '../parts.ts';
+import { httpPeer, identity, tlsPeer, type Protocol } from './peers.ts';
 
 const { ca } = identity;
 const quiet = { onError() {} };

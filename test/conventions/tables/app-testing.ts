@@ -1,5 +1,5 @@
-import { openTestApp } from '../../../src/entries/app/testing.js';
-import type { Tables } from '../table.js';
+import { openTestApp } from '../../../src/entries/app/testing.ts';
+import type { Tables } from '../table.ts';
 
 export default {
   'quorate/app/testing': {

@@ -1,6 +1,6 @@
-import { openApp } from '../../../src/entries/app.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import type { Tables } from '../table.js';
+import { openApp } from '../../../src/entries/app.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import type { Tables } from '../table.ts';
 
 const freeUrl = async (): Promise<string> => `quorate://a=127.0.0.1:${(await freePorts(1))[0]!}`;
 

@@ -1,9 +1,9 @@
 import { Socket } from 'node:net';
-import * as strategies from '../../../src/entries/balancer.js';
-import * as layers from '../../../src/entries/balancer/layers.js';
-import { unlessAborted } from '../../../src/base/waiting/index.js';
-import { hmacSigner, tcpProxy } from '../../../src/entries/balancer/node.js';
-import type { Row, RowFixture, Tables, WaitCheck } from '../table.js';
+import * as strategies from '../../../src/entries/balancer.ts';
+import * as layers from '../../../src/entries/balancer/layers.ts';
+import { unlessAborted } from '../../../src/base/waiting/index.ts';
+import { hmacSigner, tcpProxy } from '../../../src/entries/balancer/node.ts';
+import type { Row, RowFixture, Tables, WaitCheck } from '../table.ts';
 
 const { RoundRobin } = strategies;
 const make = (): strategies.RoundRobin => new RoundRobin();

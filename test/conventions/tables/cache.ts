@@ -1,7 +1,7 @@
-import { BloomFilter, Cache } from '../../../src/entries/cache.js';
-import { FleetCache } from '../../../src/entries/cache/fleet.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { blockedReady, type RowFixture, type Tables, type WaitCheck } from '../table.js';
+import { BloomFilter, Cache } from '../../../src/entries/cache.ts';
+import { FleetCache } from '../../../src/entries/cache/fleet.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { blockedReady, type RowFixture, type Tables, type WaitCheck } from '../table.ts';
 
 type CacheFactory = (more: object, fixture: RowFixture) => Pick<Cache<string, string>, 'fetch'>;
 

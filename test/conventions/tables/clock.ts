@@ -1,9 +1,9 @@
-import { HybridClock, LamportClock } from '../../../src/entries/clock.js';
-import { CausalBroadcast } from '../../../src/entries/clock/broadcast.js';
-import type { ReportOptions } from '../../../src/entries/core.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import type { Tables } from '../table.js';
+import { HybridClock, LamportClock } from '../../../src/entries/clock.ts';
+import { CausalBroadcast } from '../../../src/entries/clock/broadcast.ts';
+import type { ReportOptions } from '../../../src/entries/core.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import type { Tables } from '../table.ts';
 
 const MACHINE = { make: 'a machine is given the options of its host, which has checked them' };
 

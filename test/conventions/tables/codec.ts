@@ -1,5 +1,5 @@
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import type { Tables } from '../table.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import type { Tables } from '../table.ts';
 
 export default {
   'quorate/codec': {

@@ -1,6 +1,6 @@
-import { openConfig, type ConfigSource } from '../../../src/entries/config.js';
-import { environment, file } from '../../../src/entries/config/node.js';
-import type { Tables } from '../table.js';
+import { openConfig, type ConfigSource } from '../../../src/entries/config.ts';
+import { environment, file } from '../../../src/entries/config/node.ts';
+import type { Tables } from '../table.ts';
 
 const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
 

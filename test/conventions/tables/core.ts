@@ -1,7 +1,7 @@
-import { deferred } from '../../../src/base/waiting/index.js';
-import { drained } from '../../../src/entries/core.js';
-import { createTransport } from '../../../src/entries/transport/custom.js';
-import type { Tables } from '../table.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { drained } from '../../../src/entries/core.ts';
+import { createTransport } from '../../../src/entries/transport/custom.ts';
+import type { Tables } from '../table.ts';
 
 export default {
   'quorate/core': {

@@ -1,7 +1,7 @@
-import * as h from '../../../src/entries/hashing.js';
-import { md5 } from '../../../src/entries/hashing/node.js';
-import { planMoves, rebalance, Rebalancer, ShardMap } from '../../../src/entries/hashing/sharding.js';
-import type { Tables } from '../table.js';
+import * as h from '../../../src/entries/hashing.ts';
+import { md5 } from '../../../src/entries/hashing/node.ts';
+import { planMoves, rebalance, Rebalancer, ShardMap } from '../../../src/entries/hashing/sharding.ts';
+import type { Tables } from '../table.ts';
 
 export default {
   'quorate/hashing': {

@@ -1,7 +1,7 @@
-import { HealthChecks, OutlierDetector, rollingRestart } from '../../../src/entries/health.js';
-import { dnsEndpoints, httpCheck, tcpCheck } from '../../../src/entries/health/node.js';
-import { FakeDns } from '../../traffic/health/fake-dns.js';
-import type { Tables } from '../table.js';
+import { HealthChecks, OutlierDetector, rollingRestart } from '../../../src/entries/health.ts';
+import { dnsEndpoints, httpCheck, tcpCheck } from '../../../src/entries/health/node.ts';
+import { FakeDns } from '../../traffic/health/fake-dns.ts';
+import type { Tables } from '../table.ts';
 
 const fail = (): never => {
   throw new Error('failed');

@@ -1,10 +1,10 @@
-import { deferred } from '../../../src/base/waiting/index.js';
-import { openRequests, type RequestsOptions } from '../../../src/entries/host.js';
-import { LeaderRoute, openSession, withSessions, type Proposer } from '../../../src/entries/host/sessions.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { noopStateMachine, PART } from '../../replication/log/house-scenes.js';
-import type { RowFixture, Tables } from '../table.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { openRequests, type RequestsOptions } from '../../../src/entries/host.ts';
+import { LeaderRoute, openSession, withSessions, type Proposer } from '../../../src/entries/host/sessions.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { noopStateMachine, PART } from '../../replication/log/house-scenes.ts';
+import type { RowFixture, Tables } from '../table.ts';
 
 /** A client and a server `a`. The server answers `members` requests at once, and all others only after `answer()`. */
 function connectPair({ keep, clock }: RowFixture, server: RequestsOptions = {}) {

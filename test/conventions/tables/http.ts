@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { balancedFetch } from '../../../src/entries/http.js';
-import { fetchListener, GracefulServer, reverseProxy } from '../../../src/entries/http/node.js';
-import { blockedReady, type RowFixture, type Tables } from '../table.js';
+import { balancedFetch } from '../../../src/entries/http.ts';
+import { fetchListener, GracefulServer, reverseProxy } from '../../../src/entries/http/node.ts';
+import { blockedReady, type RowFixture, type Tables } from '../table.ts';
 
 async function* invalidServers(): AsyncGenerator<string[]> {
   yield ['ftp://a'];

@@ -1,6 +1,6 @@
-import { messageIds } from '../../../src/entries/id.js';
-import { localGpid } from '../../../src/entries/id/node.js';
-import type { Tables } from '../table.js';
+import { messageIds } from '../../../src/entries/id.ts';
+import { localGpid } from '../../../src/entries/id/node.ts';
+import type { Tables } from '../table.ts';
 
 export default {
   'quorate/id': {

@@ -1,6 +1,6 @@
-import { inspect } from '../../../src/entries/inspect.js';
-import { openInspection } from '../../../src/entries/inspect/node.js';
-import type { Tables } from '../table.js';
+import { inspect } from '../../../src/entries/inspect.ts';
+import { openInspection } from '../../../src/entries/inspect/node.ts';
+import type { Tables } from '../table.ts';
 
 const unopened = () => ({ member: Promise.reject(new Error('the disk is full')) });
 

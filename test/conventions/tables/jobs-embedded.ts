@@ -1,9 +1,9 @@
-import { memoryJobs, openJobsClient, openJobsReplica } from '../../../src/entries/jobs/embedded.js';
-import { connectJobs, openJobs } from '../../../src/entries/jobs/node.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import type { RowFixture, Tables } from '../table.js';
+import { memoryJobs, openJobsClient, openJobsReplica } from '../../../src/entries/jobs/embedded.ts';
+import { connectJobs, openJobs } from '../../../src/entries/jobs/node.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import type { RowFixture, Tables } from '../table.ts';
 
 const freeAddress = async (): Promise<string> => `127.0.0.1:${(await freePorts(1))[0]!}`;
 const networkOptions = ({ clock }: RowFixture) => ({ transport: new MemoryNetwork({ clock }).transport('a'), clock });

@@ -1,7 +1,7 @@
-import { isQuorateError } from '../../../src/entries/core.js';
-import { connectRedisJobs } from '../../../src/entries/jobs/redis.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import type { Tables } from '../table.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { connectRedisJobs } from '../../../src/entries/jobs/redis.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import type { Tables } from '../table.ts';
 
 export default {
   'quorate/jobs/redis': {

@@ -1,8 +1,8 @@
-import { isQuorateError } from '../../../src/entries/core.js';
-import { connectPostgresJobs, sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { Database } from '../../../src/entries/sql.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import type { Tables } from '../table.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { connectPostgresJobs, sqlJobs } from '../../../src/entries/jobs/sql.ts';
+import { Database } from '../../../src/entries/sql.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import type { Tables } from '../table.ts';
 
 const database = new Database({ dialect: 'postgres', connect: () => new Promise(() => {}) });
 const AS_JOBS = { waits: { queues: 'the Jobs of quorate/jobs' }, fails: 'passes onError and log to Jobs' };

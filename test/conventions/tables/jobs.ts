@@ -1,9 +1,9 @@
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { Jobs, openSchedule, type Queue } from '../../../src/entries/jobs.js';
-import { ModelEngine, overlay } from '../../services/jobs/model-engine.js';
-import { never } from '../../services/jobs/world.js';
-import { silentStore } from '../silent-store.js';
-import type { Tables, WaitCheck } from '../table.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { Jobs, openSchedule, type Queue } from '../../../src/entries/jobs.ts';
+import { ModelEngine, overlay } from '../../services/jobs/model-engine.ts';
+import { never } from '../../services/jobs/world.ts';
+import { silentStore } from '../silent-store.ts';
+import type { Tables, WaitCheck } from '../table.ts';
 
 type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };
 

@@ -1,11 +1,11 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connectKubernetes, kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { Authority } from '../../io/transport/certificates.js';
-import { leaseRows } from '../../services/kubernetes/house-rows.js';
-import { MockApi } from '../../traffic/kubernetes/mock-api.js';
-import type { RowFixture, Tables } from '../table.js';
+import { connectKubernetes, kubernetesEndpoints } from '../../../src/entries/kubernetes.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { Authority } from '../../io/transport/certificates.ts';
+import { leaseRows } from '../../services/kubernetes/house-rows.ts';
+import { MockApi } from '../../traffic/kubernetes/mock-api.ts';
+import type { RowFixture, Tables } from '../table.ts';
 
 const { ca } = await (await Authority.create('kubernetes')).issue('apiserver');
 

@@ -1,7 +1,7 @@
-import { memberEndpoints, Membership } from '../../../src/entries/membership.js';
-import { openMembership, type GroupMember } from '../../../src/entries/membership/node.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { Tables } from '../table.js';
+import { memberEndpoints, Membership } from '../../../src/entries/membership.ts';
+import { openMembership, type GroupMember } from '../../../src/entries/membership/node.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import type { Tables } from '../table.ts';
 
 const MACHINE = { make: 'a machine is given the options of its host, which has checked them' };
 const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: 1, pid: 1 };

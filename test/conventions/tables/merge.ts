@@ -1,10 +1,10 @@
-import type { ReportOptions } from '../../../src/entries/core.js';
-import { counter, MergeState } from '../../../src/entries/merge.js';
-import { answerComparison, beginComparison, RangeSet } from '../../../src/entries/merge/ranges.js';
-import { openMergeReplica } from '../../../src/entries/merge/replica.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { Group } from '../../replication/merge/group.js';
-import type { Tables } from '../table.js';
+import type { ReportOptions } from '../../../src/entries/core.ts';
+import { counter, MergeState } from '../../../src/entries/merge.ts';
+import { answerComparison, beginComparison, RangeSet } from '../../../src/entries/merge/ranges.ts';
+import { openMergeReplica } from '../../../src/entries/merge/replica.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { Group } from '../../replication/merge/group.ts';
+import type { Tables } from '../table.ts';
 
 const shape = { visits: counter() };
 

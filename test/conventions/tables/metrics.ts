@@ -8,11 +8,11 @@ import {
   jobMetrics,
   Metrics,
   streamMetrics,
-} from '../../../src/entries/metrics.js';
-import { memoryStreams } from '../../../src/entries/stream.js';
-import { FakeOpenTelemetry } from '../../tools/metrics/fake-opentelemetry.js';
-import { ModelEngine } from '../../services/jobs/model-engine.js';
-import type { Tables } from '../table.js';
+} from '../../../src/entries/metrics.ts';
+import { memoryStreams } from '../../../src/entries/stream.ts';
+import { FakeOpenTelemetry } from '../../tools/metrics/fake-opentelemetry.ts';
+import { ModelEngine } from '../../services/jobs/model-engine.ts';
+import type { Tables } from '../table.ts';
 
 const { api } = new FakeOpenTelemetry();
 

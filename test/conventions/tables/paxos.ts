@@ -1,9 +1,9 @@
-import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { logRow, MACHINE, memoryNodeOptions } from '../../replication/log/house-scenes.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import type { Tables, WaitCheck, BlockedCall } from '../table.js';
+import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { logRow, MACHINE, memoryNodeOptions } from '../../replication/log/house-scenes.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import type { Tables, WaitCheck, BlockedCall } from '../table.ts';
 
 const both = ['a', 'b'];
 const changes = { set: () => 1 };

@@ -2,10 +2,10 @@ import {
   AsyncPrimaryBackupNode,
   PrimaryBackupNode,
   type PrimaryBackupNodeOptions,
-} from '../../../src/entries/primary-backup.js';
-import { noopStateMachine, leaderLogRow, MACHINE, memoryNodeOptions } from '../../replication/log/house-scenes.js';
-import { openOnStore, StoreLink, withStore } from '../../services/primary-backup/node-store.js';
-import type { Row, Tables } from '../table.js';
+} from '../../../src/entries/primary-backup.ts';
+import { noopStateMachine, leaderLogRow, MACHINE, memoryNodeOptions } from '../../replication/log/house-scenes.ts';
+import { openOnStore, StoreLink, withStore } from '../../services/primary-backup/node-store.ts';
+import type { Row, Tables } from '../table.ts';
 
 type Open = (options: PrimaryBackupNodeOptions) => Promise<Pick<AsyncPrimaryBackupNode, 'promote' | 'close'>>;
 

@@ -1,7 +1,7 @@
-import * as a from '../../../src/entries/quorum/analysis.js';
-import { deferred, sleep } from '../../../src/base/waiting/index.js';
-import { gather, Hints, majority, readRepair, sloppyQuorum, type QuorumOptions } from '../../../src/entries/quorum.js';
-import type { Row, Tables } from '../table.js';
+import * as a from '../../../src/entries/quorum/analysis.ts';
+import { deferred, sleep } from '../../../src/base/waiting/index.ts';
+import { gather, Hints, majority, readRepair, sloppyQuorum, type QuorumOptions } from '../../../src/entries/quorum.ts';
+import type { Row, Tables } from '../table.ts';
 
 const system = majority(['a', 'b', 'c']);
 const COUNTS = { members: 3, read: 1, write: 1 };

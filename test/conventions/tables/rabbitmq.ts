@@ -1,8 +1,8 @@
 import Sqlite from 'libsql';
-import { Inbox, sqliteDatabase } from '../../../src/entries/transaction.js';
-import { consumeRabbitMq, toRabbitMq } from '../../../src/entries/transaction/rabbitmq.js';
-import { MockAmqp } from '../../services/transaction/rabbitmq/mock-amqp.js';
-import type { Tables } from '../table.js';
+import { Inbox, sqliteDatabase } from '../../../src/entries/transaction.ts';
+import { consumeRabbitMq, toRabbitMq } from '../../../src/entries/transaction/rabbitmq.ts';
+import { MockAmqp } from '../../services/transaction/rabbitmq/mock-amqp.ts';
+import type { Tables } from '../table.ts';
 
 const connect = async () => new MockAmqp();
 const refuse = () => Promise.reject(new Error('it is down'));

@@ -1,7 +1,7 @@
-import { RaftNode, seedNewCluster } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { leaderLogRow, MACHINE } from '../../replication/log/house-scenes.js';
-import type { Tables } from '../table.js';
+import { RaftNode, seedNewCluster } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { leaderLogRow, MACHINE } from '../../replication/log/house-scenes.ts';
+import type { Tables } from '../table.ts';
 
 export default {
   'quorate/raft': {

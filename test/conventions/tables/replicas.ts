@@ -1,6 +1,6 @@
-import { openReplicaRouter, type ReplicaRouter, type RouteOptions } from '../../../src/entries/replicas.js';
-import { fakeCluster } from '../../services/replicas/fake-cluster.js';
-import type { Tables, WaitCheck } from '../table.js';
+import { openReplicaRouter, type ReplicaRouter, type RouteOptions } from '../../../src/entries/replicas.ts';
+import { fakeCluster } from '../../services/replicas/fake-cluster.ts';
+import type { Tables, WaitCheck } from '../table.ts';
 
 /** A call on a cluster whose primary is down. */
 const withoutPrimary = (call: (router: ReplicaRouter, options: RouteOptions) => Promise<unknown>): WaitCheck => ({

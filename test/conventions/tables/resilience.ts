@@ -1,7 +1,7 @@
-import * as r from '../../../src/entries/resilience.js';
-import { Database } from '../../../src/entries/sql.js';
-import { sleep } from '../../../src/base/waiting/index.js';
-import type { Row, RowFixture, Tables, WaitCheck } from '../table.js';
+import * as r from '../../../src/entries/resilience.ts';
+import { Database } from '../../../src/entries/sql.ts';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import type { Row, RowFixture, Tables, WaitCheck } from '../table.ts';
 
 type Runnable = Pick<r.Policy, 'run'>;
 

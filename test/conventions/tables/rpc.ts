@@ -1,11 +1,11 @@
 import protobuf from 'protobufjs';
 import { onTestFinished } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
-import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { blockedReady, type RowFixture, type Tables, type WaitCheck } from '../table.js';
-import * as rpc from '../../../src/entries/rpc.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.ts';
+import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { blockedReady, type RowFixture, type Tables, type WaitCheck } from '../table.ts';
+import * as rpc from '../../../src/entries/rpc.ts';
 
 const service = rpc.defineService('service', { run: rpc.method() });
 const serverOf = (run: () => Promise<void>, options: object): rpc.RpcServer =>

@@ -1,5 +1,5 @@
-import { SessionReplica } from '../../../src/entries/session-token.js';
-import type { Tables } from '../table.js';
+import { SessionReplica } from '../../../src/entries/session-token.ts';
+import type { Tables } from '../table.ts';
 
 export default {
   'quorate/session-token': {

@@ -1,9 +1,9 @@
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { defineService, method } from '../../../src/entries/rpc.js';
-import { openShards, shardClient, type Shards } from '../../../src/entries/shards.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { silentStore } from '../silent-store.js';
-import type { RowFixture, Tables } from '../table.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { defineService, method } from '../../../src/entries/rpc.ts';
+import { openShards, shardClient, type Shards } from '../../../src/entries/shards.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { silentStore } from '../silent-store.ts';
+import type { RowFixture, Tables } from '../table.ts';
 
 const LAYOUT = { name: 'rooms', count: 2 };
 

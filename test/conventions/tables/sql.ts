@@ -1,6 +1,6 @@
 import Sqlite from 'libsql';
-import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.js';
-import type { Tables } from '../table.js';
+import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.ts';
+import type { Tables } from '../table.ts';
 
 const fail = (): never => {
   throw new Error('it is down');

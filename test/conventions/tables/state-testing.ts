@@ -1,7 +1,7 @@
-import { defineState } from '../../../src/entries/state.js';
-import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
-import { failingSnapshots } from '../../tools/testing/state/programs.js';
-import type { Row, Tables } from '../table.js';
+import { defineState } from '../../../src/entries/state.ts';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
+import { failingSnapshots } from '../../tools/testing/state/programs.ts';
+import type { Row, Tables } from '../table.ts';
 
 const state = defineState({}, {});
 

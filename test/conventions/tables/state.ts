@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { defineState, openClient, openReplica, openReplicaOn, type ClusterCalls } from '../../../src/entries/state.js';
-import { connect, openMember, openMemberOn, stopOnSignals } from '../../../src/entries/state/node.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { memoryNodeOptions } from '../../replication/log/house-scenes.js';
-import type { RowFixture, Tables, WaitCheck } from '../table.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { defineState, openClient, openReplica, openReplicaOn, type ClusterCalls } from '../../../src/entries/state.ts';
+import { connect, openMember, openMemberOn, stopOnSignals } from '../../../src/entries/state/node.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { memoryNodeOptions } from '../../replication/log/house-scenes.ts';
+import type { RowFixture, Tables, WaitCheck } from '../table.ts';
 
 const state = defineState({}, {});
 const COVERED_BY_REPLICA = 'the row of openReplica tries the same code';

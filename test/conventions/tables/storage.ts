@@ -1,13 +1,13 @@
 import { join } from 'node:path';
-import { decryptReplay, EncryptedJournal } from '../../../src/entries/storage/encrypted.js';
+import { decryptReplay, EncryptedJournal } from '../../../src/entries/storage/encrypted.ts';
 import {
   backupFileJournal,
   backUpRegularly,
   openFileJournal,
   openJournalBackup,
-} from '../../../src/entries/storage/file.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import type { RowFixture, Tables } from '../table.js';
+} from '../../../src/entries/storage/file.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import type { RowFixture, Tables } from '../table.ts';
 
 const waits = {
   read: 'it waits only for the disk, which keeps the process alive; the conformance kit tries its signal',

@@ -1,7 +1,7 @@
-import { systemClock } from '../../../src/entries/core.js';
-import { kafkaStreams } from '../../../src/entries/stream/kafka.js';
-import { FakeKafka } from '../../services/stream/kafka/fake-kafka.js';
-import type { Tables } from '../table.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import { kafkaStreams } from '../../../src/entries/stream/kafka.ts';
+import { FakeKafka } from '../../services/stream/kafka/fake-kafka.ts';
+import type { Tables } from '../table.ts';
 
 export default {
   'quorate/stream/kafka': {

@@ -1,7 +1,7 @@
-import { isQuorateError } from '../../../src/entries/core.js';
-import { connectRedisStreams } from '../../../src/entries/stream/redis.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import type { Tables } from '../table.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { connectRedisStreams } from '../../../src/entries/stream/redis.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import type { Tables } from '../table.ts';
 
 export default {
   'quorate/stream/redis': {

@@ -1,4 +1,4 @@
-import { memoryStore } from '../../../src/entries/coordination.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
 import {
   Aggregate,
   memoryStreams,
@@ -8,11 +8,11 @@ import {
   type MemoryProjection,
   type Stream,
   type StreamEngine,
-} from '../../../src/entries/stream.js';
-import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
-import { never } from '../../services/jobs/world.js';
-import { overlay } from '../../services/stream/world.js';
-import type { RowFixture, Tables, WaitCheck } from '../table.js';
+} from '../../../src/entries/stream.ts';
+import { MemoryStreamEngine } from '../../../src/services/stream/memory.ts';
+import { never } from '../../services/jobs/world.ts';
+import { overlay } from '../../services/stream/world.ts';
+import type { RowFixture, Tables, WaitCheck } from '../table.ts';
 
 type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };
 

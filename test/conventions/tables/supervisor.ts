@@ -1,8 +1,8 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { AgentClient, Fleet, openAgent, type Agent } from '../../../src/entries/supervisor.js';
-import type { RowFixture, Tables } from '../table.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { AgentClient, Fleet, openAgent, type Agent } from '../../../src/entries/supervisor.ts';
+import type { RowFixture, Tables } from '../table.ts';
 
 /** A program whose executable does not exist, so no process starts. */
 const programs = { missing: { command: ['./not-there'] } };

@@ -1,5 +1,5 @@
-import { NOTHING } from '../../../src/entries/core.js';
-import { FixedTimeout } from '../../../src/entries/detector.js';
+import { NOTHING } from '../../../src/entries/core.ts';
+import { FixedTimeout } from '../../../src/entries/detector.ts';
 import {
   checkLinearizability,
   explore,
@@ -16,9 +16,9 @@ import {
   simulate,
   Simulation,
   wideAreaTrace,
-} from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { Tables } from '../table.js';
+} from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import type { Tables } from '../table.ts';
 
 const nodes = ['a'];
 const machine = { step() {}, take: () => NOTHING, state: () => ({}), wakeAt: Infinity };

@@ -1,5 +1,5 @@
 import Sqlite from 'libsql';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import {
   AtBranches,
   BranchFence,
@@ -16,7 +16,7 @@ import {
   sqliteDatabase,
   TransactionTable,
   XaBranches,
-} from '../../../src/entries/transaction.js';
+} from '../../../src/entries/transaction.ts';
 import {
   CommitNode,
   CommitOperator,
@@ -24,10 +24,10 @@ import {
   threePhaseCommit,
   threePhaseCommitThatMaySplit,
   twoPhaseCommit,
-} from '../../../src/entries/transaction/commit.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { MockServer } from '../../services/transaction/mock-server.js';
-import type { RowFixture, Tables } from '../table.js';
+} from '../../../src/entries/transaction/commit.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { MockServer } from '../../services/transaction/mock-server.ts';
+import type { RowFixture, Tables } from '../table.ts';
 
 const fail = (): never => {
   throw new Error('it is down');

@@ -1,14 +1,14 @@
 import { MessageChannel } from 'node:worker_threads';
 import { WebSocket } from 'ws';
-import { createTransport } from '../../../src/entries/transport/custom.js';
-import { openGossipTransport } from '../../../src/entries/transport/gossip.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { openTcpTransport, type StreamTransport } from '../../../src/entries/transport/tcp.js';
-import { openUdpTransport } from '../../../src/entries/transport/udp.js';
-import { openWebSocketTransport as openBrowserTransport } from '../../../src/entries/transport/websocket.js';
-import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
-import { openPortTransport } from '../../../src/entries/transport/worker.js';
-import type { Row, RowFixture, Tables } from '../table.js';
+import { createTransport } from '../../../src/entries/transport/custom.ts';
+import { openGossipTransport } from '../../../src/entries/transport/gossip.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { openTcpTransport, type StreamTransport } from '../../../src/entries/transport/tcp.ts';
+import { openUdpTransport } from '../../../src/entries/transport/udp.ts';
+import { openWebSocketTransport as openBrowserTransport } from '../../../src/entries/transport/websocket.ts';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.ts';
+import { openPortTransport } from '../../../src/entries/transport/worker.ts';
+import type { Row, RowFixture, Tables } from '../table.ts';
 
 type Open<Made> = (more: object) => Made | Promise<Made>;
 type Connecting = Pick<StreamTransport, 'connected' | 'close'>;

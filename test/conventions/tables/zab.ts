@@ -1,6 +1,6 @@
-import { ZabNode } from '../../../src/entries/zab.js';
-import { leaderLogRow, MACHINE } from '../../replication/log/house-scenes.js';
-import type { Tables } from '../table.js';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { leaderLogRow, MACHINE } from '../../replication/log/house-scenes.ts';
+import type { Tables } from '../table.ts';
 
 export default {
   'quorate/zab': {

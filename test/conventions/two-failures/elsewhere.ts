@@ -1,4 +1,4 @@
-import type { Elsewhere } from '../parts.js';
+import type { Elsewhere } from '../parts.ts';
 
 export default {
   tests: {

@@ -2,11 +2,11 @@ import { expect, onTestFinished } from 'vitest';
 import { FinalError, RetryLaterError } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { VirtualClock } from 'quorate/testing';
-import { decideRetry } from '../../../src/base/waiting/retry-decision.js';
-import { judgeFailures } from '../../../src/services/jobs/failing.js';
-import { examineQueues } from '../../../src/services/jobs/problems.js';
-import { drive } from '../../services/jobs/drive.js';
-import type { OrderedRows } from './order.js';
+import { decideRetry } from '../../../src/base/waiting/retry-decision.ts';
+import { judgeFailures } from '../../../src/services/jobs/failing.ts';
+import { examineQueues } from '../../../src/services/jobs/problems.ts';
+import { drive } from '../../services/jobs/drive.ts';
+import type { OrderedRows } from './order.ts';
 
 function queueWithoutWorker() {
   const clock = new VirtualClock(0, 1.8e12);

@@ -1,4 +1,4 @@
-import type { Rows } from '../parts.js';
+import type { Rows } from '../parts.ts';
 
 /** Returns two failures in the order that the test covers. */
 export type InOrder = <const Value>(worse: Value, milder: Value) => [Value, Value];

@@ -1,12 +1,12 @@
 import { expect, onTestFinished, vi } from 'vitest';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { consumerMetrics } from 'quorate/metrics';
-import { JOB_ENGINES } from '../../../src/tools/cli/jobs/connect.js';
-import { buildClusterView } from '../../../src/tools/inspect/cluster.js';
-import { readLogStatus } from '../../../src/tools/inspect/log-status.js';
-import { Supervision, type SupervisionRules } from '../../../src/tools/supervisor/restarts/supervision.js';
-import { quorate } from '../../tools/cli/in-process.js';
-import type { OrderedRows } from './order.js';
+import { JOB_ENGINES } from '../../../src/tools/cli/jobs/connect.ts';
+import { buildClusterView } from '../../../src/tools/inspect/cluster.ts';
+import { readLogStatus } from '../../../src/tools/inspect/log-status.ts';
+import { Supervision, type SupervisionRules } from '../../../src/tools/supervisor/restarts/supervision.ts';
+import { quorate } from '../../tools/cli/in-process.ts';
+import type { OrderedRows } from './order.ts';
 
 /** Supervises the programs `a`, `b` and `c`. `settle` starts and stops programs as the supervision decides. */
 function runningPrograms(rules: Pick<SupervisionRules, 'strategy' | 'giveUp'>) {

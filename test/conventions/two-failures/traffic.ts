@@ -6,14 +6,14 @@ import { OutlierDetector, rollingRestart } from 'quorate/health';
 import { gather, or } from 'quorate/quorum';
 import { RetryBudget } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { checkServerOptions } from '../../../src/io/client/settings.js';
-import { createDial } from '../../../src/io/redis/connection.js';
-import { allFailedError } from '../../../src/io/redis/errors.js';
-import { AttemptTracker } from '../../../src/traffic/balancer/layers/attempts.js';
-import { runQueryRound } from '../../../src/traffic/health/node/dns-records.js';
-import { drive } from '../../services/jobs/drive.js';
-import { never, unavailable } from '../../services/jobs/world.js';
-import type { OrderedRows } from './order.js';
+import { checkServerOptions } from '../../../src/io/client/settings.ts';
+import { createDial } from '../../../src/io/redis/connection.ts';
+import { allFailedError } from '../../../src/io/redis/errors.ts';
+import { AttemptTracker } from '../../../src/traffic/balancer/layers/attempts.ts';
+import { runQueryRound } from '../../../src/traffic/health/node/dns-records.ts';
+import { drive } from '../../services/jobs/drive.ts';
+import { never, unavailable } from '../../services/jobs/world.ts';
+import type { OrderedRows } from './order.ts';
 
 export default {
   quorum: {

@@ -4,11 +4,11 @@ import { RetryLaterError } from 'quorate/jobs';
 import { VirtualClock } from 'quorate/testing';
 import { FinalError, saga, type Step } from 'quorate/transaction';
 import { toRabbitMq } from 'quorate/transaction/rabbitmq';
-import { LeasedConnection } from '../../../src/io/sql/leased-connection.js';
-import { Scene } from '../../services/transaction/coordinator/scene.js';
-import { MockAmqp } from '../../services/transaction/rabbitmq/mock-amqp.js';
-import { nextTurn } from '../../support/next-turn.js';
-import type { OrderedRows } from './order.js';
+import { LeasedConnection } from '../../../src/io/sql/leased-connection.ts';
+import { Scene } from '../../services/transaction/coordinator/scene.ts';
+import { MockAmqp } from '../../services/transaction/rabbitmq/mock-amqp.ts';
+import { nextTurn } from '../../support/next-turn.ts';
+import type { OrderedRows } from './order.ts';
 
 /** Commits a saga that has one step for each error, whose confirmation throws it. Returns the stored saga. */
 async function afterFailedConfirmations(errors: readonly Error[]) {

@@ -1,21 +1,21 @@
 // The instances and arguments with which `values.system.test.ts` reads each property and method that returns data.
 import Sqlite from 'libsql';
-import { ketamaRing } from '../../../src/entries/hashing/node.js';
-import * as balancer from '../../../src/entries/balancer.js';
-import * as c from '../../../src/entries/coordination.js';
-import { Histogram } from '../../../src/entries/core.js';
-import { NginxRing } from '../../../src/entries/hashing.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { document, MergeState } from '../../../src/entries/merge.js';
-import { memoryStreams } from '../../../src/entries/stream.js';
-import { Membership } from '../../../src/entries/membership.js';
-import { RangeSet } from '../../../src/entries/merge/ranges.js';
-import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { Outbox, sqliteDatabase } from '../../../src/entries/transaction.js';
-import { CommitNode } from '../../../src/entries/transaction/commit.js';
-import { memoryNodeOptions, noopStateMachine } from '../../replication/log/house-scenes.js';
-import type { RowFixture } from '../table.js';
+import { ketamaRing } from '../../../src/entries/hashing/node.ts';
+import * as balancer from '../../../src/entries/balancer.ts';
+import * as c from '../../../src/entries/coordination.ts';
+import { Histogram } from '../../../src/entries/core.ts';
+import { NginxRing } from '../../../src/entries/hashing.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { document, MergeState } from '../../../src/entries/merge.ts';
+import { memoryStreams } from '../../../src/entries/stream.ts';
+import { Membership } from '../../../src/entries/membership.ts';
+import { RangeSet } from '../../../src/entries/merge/ranges.ts';
+import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { Outbox, sqliteDatabase } from '../../../src/entries/transaction.ts';
+import { CommitNode } from '../../../src/entries/transaction/commit.ts';
+import { memoryNodeOptions, noopStateMachine } from '../../replication/log/house-scenes.ts';
+import type { RowFixture } from '../table.ts';
 
 const bytes = Uint8Array.of(1);
 const instance = { address: 'a:1', metadata: { zone: 'a' } };

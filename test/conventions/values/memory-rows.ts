@@ -1,11 +1,11 @@
 // All rows of the quick test, for that test and for the check that the table is complete.
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { memoryStreams } from '../../../src/entries/stream.js';
-import { MemoryTransactionStore } from '../../../src/entries/transaction.js';
-import { inMemoryTrips } from './in-memory.js';
-import type { Trips } from './rule.js';
-import * as services from './services.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { memoryStreams } from '../../../src/entries/stream.ts';
+import { MemoryTransactionStore } from '../../../src/entries/transaction.ts';
+import { inMemoryTrips } from './in-memory.ts';
+import type { Trips } from './rule.ts';
+import * as services from './services.ts';
 
 export const memoryRows: Trips = {
   ...inMemoryTrips,

@@ -2,12 +2,12 @@
 // No object is shared with the caller.
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
-import { resetByteCount } from '../../../src/base/codec/not-a-buffer.js';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { isQuorateError } from '../../../src/entries/core.js';
-import { catchWarnings, type Warning } from '../../support/warnings.js';
-import { createFixture } from '../rules-setup.js';
-import type { RowFixture } from '../table.js';
+import { resetByteCount } from '../../../src/base/codec/not-a-buffer.ts';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { catchWarnings, type Warning } from '../../support/warnings.ts';
+import { createFixture } from '../rules-setup.ts';
+import type { RowFixture } from '../table.ts';
 
 /** What a row stores. */
 export interface Value {

@@ -1,14 +1,14 @@
 // Rows for the services that store values in an engine. The quick and the system tests pass different engines.
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { memoryStore, Settings, Tasks, type CoordinationStore, type Task } from '../../../src/entries/coordination.js';
-import { openSchedule, type Jobs } from '../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { Aggregate, openMemoryProjection, toStream, type Streams } from '../../../src/entries/stream.js';
-import * as t from '../../../src/entries/transaction.js';
-import { isQuorateError } from '../../../src/entries/core.js';
-import { edit, type Trip, type Trips, type Value } from './rule.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { memoryStore, Settings, Tasks, type CoordinationStore, type Task } from '../../../src/entries/coordination.ts';
+import { openSchedule, type Jobs } from '../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { Aggregate, openMemoryProjection, toStream, type Streams } from '../../../src/entries/stream.ts';
+import * as t from '../../../src/entries/transaction.ts';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { edit, type Trip, type Trips, type Value } from './rule.ts';
 
 type Open<Engine> = (trip: Trip) => Engine | Promise<Engine>;
 

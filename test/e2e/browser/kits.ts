@@ -5,11 +5,11 @@ import { clockCases, journalCases, machineCases, transportCases, VirtualClock } 
 import type { Clock } from 'quorate/core';
 import type { ConformanceCase, TransportSetup } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { memorySupports } from '../../tools/testing/conformance/memory-supports.js';
-import { raftSetup } from '../../tools/testing/conformance/raft-setup.js';
-import { PortNetwork, portSupports } from '../../io/transport/port-network.js';
-import { webSocketCases } from './websocket/cases.js';
-import type { Dialer, WebSocketSettings } from './websocket/settings.js';
+import { memorySupports } from '../../tools/testing/conformance/memory-supports.ts';
+import { raftSetup } from '../../tools/testing/conformance/raft-setup.ts';
+import { PortNetwork, portSupports } from '../../io/transport/port-network.ts';
+import { webSocketCases } from './websocket/cases.ts';
+import type { Dialer, WebSocketSettings } from './websocket/settings.ts';
 
 /** The result of running a conformance kit on one implementation, as plain data. */
 export interface KitResult {

@@ -1,5 +1,5 @@
-import { report } from './report.js';
-import type { WebSocketSettings } from './websocket/settings.js';
+import { report } from './report.ts';
+import type { WebSocketSettings } from './websocket/settings.ts';
 
 /*
  * The same bundle runs in a page and in a worker. Both return the report as a JSON string, because values such as byte

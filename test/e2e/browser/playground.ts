@@ -1,7 +1,7 @@
 import { pathToFileURL } from 'node:url';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { buildPlayground } from '../../../scripts/site/playground.js';
+import { buildPlayground } from '../../../scripts/site/playground.ts';
 
 /** Checks of the playground, opened from the file system. Each throws on failure. */
 const checks: Readonly<Record<string, (page: Page) => Promise<void>>> = {

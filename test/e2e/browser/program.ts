@@ -2,8 +2,8 @@ import { codec, core, hashing, id, quorum, raft } from 'quorate';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { scenarioOf } from '../../replication/raft/raft-scenario.js';
-import { runScenario } from '../../replication/raft/raft-simulation.js';
+import { scenarioOf } from '../../replication/raft/raft-scenario.ts';
+import { runScenario } from '../../replication/raft/raft-simulation.ts';
 
 /** The program's results as plain data. They must be identical in Node, in a page and in a worker. */
 export interface Findings {

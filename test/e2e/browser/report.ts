@@ -1,6 +1,6 @@
-import { runKits, type KitResult } from './kits.js';
-import type { Dialer, WebSocketSettings } from './websocket/settings.js';
-import { collectFindings, type Findings } from './program.js';
+import { runKits, type KitResult } from './kits.ts';
+import type { Dialer, WebSocketSettings } from './websocket/settings.ts';
+import { collectFindings, type Findings } from './program.ts';
 
 /** The results that the page and the worker send back. */
 export interface Report {

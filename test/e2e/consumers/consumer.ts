@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import { packCheckout, run } from '../../tooling/installed-package.js';
+import { packCheckout, run } from '../../tooling/installed-package.ts';
 
 const INSTALL_MS = 900_000;
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
-import { run } from '../../tooling/installed-package.js';
+import { run } from '../../tooling/installed-package.ts';
 
 it('installing the last commit from a git URL builds both formats and the types', { timeout: 900_000 }, () => {
   const project = mkdtempSync(join(tmpdir(), 'quorate-git-'));

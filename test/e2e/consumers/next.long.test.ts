@@ -4,11 +4,11 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transformSync } from 'esbuild';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { isInstalled } from '../../support/servers/installed.js';
-import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
-import { run } from '../../tooling/installed-package.js';
-import { freePorts } from '../process/free-ports.js';
-import { consumerProject } from './consumer.js';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
+import { run } from '../../tooling/installed-package.ts';
+import { freePorts } from '../process/free-ports.ts';
+import { consumerProject } from './consumer.ts';
 
 const BUILD_MS = 900_000;
 const project = consumerProject('next');

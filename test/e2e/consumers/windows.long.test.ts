@@ -6,9 +6,9 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { condaFolder, findProgram } from '../../support/servers/installed.js';
-import { run } from '../../tooling/installed-package.js';
-import { consumerProject } from './consumer.js';
+import { condaFolder, findProgram } from '../../support/servers/installed.ts';
+import { run } from '../../tooling/installed-package.ts';
+import { consumerProject } from './consumer.ts';
 
 const TIMEOUT_MS = 600_000;
 const NODE_VERSION = '22.22.2';

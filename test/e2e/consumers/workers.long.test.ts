@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { beforeAll, expect, it, vi } from 'vitest';
-import { run } from '../../tooling/installed-package.js';
-import { consumerProject } from './consumer.js';
+import { run } from '../../tooling/installed-package.ts';
+import { consumerProject } from './consumer.ts';
 
 /** An upstream delay that outlasts the test. */
 const HANG_MS = 3_600_000;

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { installPackages } from '../../../scripts/bench/packages.js';
-import { startRedis } from '../../support/servers/redis.js';
-import { freePorts } from '../process/free-ports.js';
-import { blocksOf } from '../../tooling/guide-program.js';
+import { installPackages } from '../../../scripts/bench/packages.ts';
+import { startRedis } from '../../support/servers/redis.ts';
+import { freePorts } from '../process/free-ports.ts';
+import { blocksOf } from '../../tooling/guide-program.ts';
 
 const GUIDE = 'docs/guide/custom-transports.md';
 const SECRET = 'only-for-this-test';

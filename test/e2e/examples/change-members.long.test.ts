@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isThorough } from '../../support/budget.js';
-import { bundleExample } from '../process/bundle.js';
-import { startDemo } from '../process/demo-process.js';
+import { isThorough } from '../../support/budget.ts';
+import { bundleExample } from '../process/bundle.ts';
+import { startDemo } from '../process/demo-process.ts';
 
 type Line =
   | { readonly event: 'step'; readonly members: readonly string[]; readonly learners: readonly string[] }

@@ -2,11 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { MessageChannel } from 'node:worker_threads';
 import { describe, expect, it } from 'vitest';
-import { PortTransport } from '../../../examples/custom-transport/port-transport.js';
-import { transportCases, type TransportNetwork } from '../../../src/entries/testing.js';
-import { isThorough } from '../../support/budget.js';
-import { bundledForTests } from '../process/bundle.js';
-import { runCases } from '../../tools/testing/conformance/run-cases.js';
+import { PortTransport } from '../../../examples/custom-transport/port-transport.ts';
+import { transportCases, type TransportNetwork } from '../../../src/entries/testing.ts';
+import { isThorough } from '../../support/budget.ts';
+import { bundledForTests } from '../process/bundle.ts';
+import { runCases } from '../../tools/testing/conformance/run-cases.ts';
 
 /** Runs all transports in one thread: a port behaves the same wherever its other end is. */
 function network(): TransportNetwork {

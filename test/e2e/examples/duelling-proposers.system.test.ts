@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { diagram } from '../../../examples/duelling-proposers/diagram.js';
-import { bundledForTests } from '../process/bundle.js';
+import { diagram } from '../../../examples/duelling-proposers/diagram.ts';
+import { bundledForTests } from '../process/bundle.ts';
 
 const program = bundledForTests(['examples/duelling-proposers/main.ts']);
 

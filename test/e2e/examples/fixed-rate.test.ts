@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { FixedRate } from '../../../examples/helpers/fixed-rate.js';
-import { nextTurn } from '../../support/next-turn.js';
+import { FixedRate } from '../../../examples/helpers/fixed-rate.ts';
+import { nextTurn } from '../../support/next-turn.ts';
 
 /** Starts a load on a clock that only the test and the requests advance. */
 function startLoad(msPerSend: number, rate = 200) {

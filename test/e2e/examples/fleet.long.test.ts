@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { parseOptions } from '../../../examples/fleet/options.js';
-import { renderSummary, renderGrid } from '../../../examples/fleet/picture.js';
-import { exampleForTests } from '../process/example.js';
+import { parseOptions } from '../../../examples/fleet/options.ts';
+import { renderSummary, renderGrid } from '../../../examples/fleet/picture.ts';
+import { exampleForTests } from '../process/example.ts';
 
 const start = exampleForTests('fleet', 'member');
 

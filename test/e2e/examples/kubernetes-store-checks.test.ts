@@ -1,17 +1,17 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import type { ApiServer } from '../../../examples/kubernetes-store/api-server.js';
-import { cacheEvents } from '../../../examples/kubernetes-store/cache.js';
-import { configMap } from '../../../examples/kubernetes-store/objects.js';
+import type { ApiServer } from '../../../examples/kubernetes-store/api-server.ts';
+import { cacheEvents } from '../../../examples/kubernetes-store/cache.ts';
+import { configMap } from '../../../examples/kubernetes-store/objects.ts';
 import {
   judge,
   type Change,
   type Observations,
   type WatchItem,
   type Write,
-} from '../../../examples/kubernetes-store/verdict.js';
-import { Watch } from '../../../examples/kubernetes-store/watch.js';
-import { Writers } from '../../../examples/kubernetes-store/writers.js';
+} from '../../../examples/kubernetes-store/verdict.ts';
+import { Watch } from '../../../examples/kubernetes-store/watch.ts';
+import { Writers } from '../../../examples/kubernetes-store/writers.ts';
 
 const acknowledged = (step: Write['step'], revision?: number): Write => ({ step, outcome: 'acknowledged', revision });
 const unknown = (step: Write['step']): Write => ({ step, outcome: 'unknown' });

@@ -3,10 +3,10 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { parseOptions } from '../../../examples/kubernetes-store/options.js';
-import { findProgram, isInstalled } from '../../support/servers/installed.js';
-import { bundle, bundleExample } from '../process/bundle.js';
-import { startDemo, type DemoProcess } from '../process/demo-process.js';
+import { parseOptions } from '../../../examples/kubernetes-store/options.ts';
+import { findProgram, isInstalled } from '../../support/servers/installed.ts';
+import { bundle, bundleExample } from '../process/bundle.ts';
+import { startDemo, type DemoProcess } from '../process/demo-process.ts';
 
 /** A planted bug: if `DROPPED_KEY` is set, the members omit that key from all watches. */
 const BUG = {

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { bundle } from '../process/bundle.js';
+import { bundle } from '../process/bundle.ts';
 
 const program = readFileSync(resolve('examples/lock-server/main.ts'), 'utf8');
 const guide = readFileSync(resolve('docs/guide/testing.md'), 'utf8');

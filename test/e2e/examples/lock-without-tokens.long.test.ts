@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { ExpiringLock } from '../../../examples/lock-without-tokens/lock.js';
-import { runHistory, type LockFactory } from '../../services/coordination/histories/document-history.js';
-import { bundledForTests } from '../process/bundle.js';
+import { ExpiringLock } from '../../../examples/lock-without-tokens/lock.ts';
+import { runHistory, type LockFactory } from '../../services/coordination/histories/document-history.ts';
+import { bundledForTests } from '../process/bundle.ts';
 
 const program = bundledForTests(['examples/lock-without-tokens/main.ts']);
 

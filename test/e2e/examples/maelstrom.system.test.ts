@@ -2,9 +2,9 @@ import { execFile } from 'node:child_process';
 import { QuorateError, TimeoutError } from 'quorate/core';
 import { NotLeaderError } from 'quorate/raft';
 import { describe, expect, it } from 'vitest';
-import { codeOf } from '../../../examples/maelstrom/node.js';
-import { seedsFor } from '../../support/budget.js';
-import { bundledForTests } from '../process/bundle.js';
+import { codeOf } from '../../../examples/maelstrom/node.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { bundledForTests } from '../process/bundle.ts';
 
 const sources = ['main', 'unique-ids', 'broadcast', 'counter', 'lin-kv'].map((name) => `examples/maelstrom/${name}.ts`);
 

@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startNats } from '../../support/servers/nats.js';
-import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
-import { startRedis } from '../../support/servers/redis.js';
-import { exampleForTests } from '../process/example.js';
-import { expectSuccess, KILLS } from './orders.js';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startNats } from '../../support/servers/nats.ts';
+import { postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
+import { startRedis } from '../../support/servers/redis.ts';
+import { exampleForTests } from '../process/example.ts';
+import { expectSuccess, KILLS } from './orders.ts';
 
 const SERVERS = {
   postgres: { open: () => startPostgres(), urlOf: (port: number) => postgresUrl(port) },

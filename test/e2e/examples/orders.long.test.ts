@@ -2,8 +2,8 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { describe, expect, it } from 'vitest';
-import { exampleForTests } from '../process/example.js';
-import { expectSuccess, KILLS, onEvent } from './orders.js';
+import { exampleForTests } from '../process/example.ts';
+import { expectSuccess, KILLS, onEvent } from './orders.ts';
 
 function kill(pid: number): void {
   try {

@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { expect } from 'vitest';
-import { budget } from '../../support/budget.js';
-import type { DemoProcess } from '../process/demo-process.js';
+import { budget } from '../../support/budget.ts';
+import type { DemoProcess } from '../process/demo-process.ts';
 
 /** The number of random kills after the kills during the rebuild. */
 export const KILLS = `${budget(1, 30)}`;

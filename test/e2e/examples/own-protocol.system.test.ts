@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { isThorough } from '../../support/budget.js';
-import { bundle } from '../process/bundle.js';
+import { isThorough } from '../../support/budget.ts';
+import { bundle } from '../process/bundle.ts';
 
 const read = (path: string): string => readFileSync(resolve(path), 'utf8');
 const machine = read('examples/own-protocol/highest.ts');

@@ -2,9 +2,9 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { isInstalled } from '../../support/servers/installed.js';
-import { bundledForTests } from '../process/bundle.js';
-import { startDemo, type DemoProcess } from '../process/demo-process.js';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { bundledForTests } from '../process/bundle.ts';
+import { startDemo, type DemoProcess } from '../process/demo-process.ts';
 
 const program = bundledForTests(['examples/read-replicas/main.ts']);
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { noHistory, type Call, type Return } from '../../../examples/replicated-kv/history.js';
-import { killPoints } from '../../../examples/replicated-kv/kill-schedule.js';
-import { encodePut, KvStateMachine, type Entry, type Json } from '../../../examples/replicated-kv/kv-state-machine.js';
-import { Progress } from '../../../examples/replicated-kv/progress.js';
-import { RecordedHistory } from '../../../examples/replicated-kv/recorded-history.js';
-import { listProblems, hasPassed, jsonLine } from '../../../examples/replicated-kv/report.js';
-import { verify, type Verdict } from '../../../examples/replicated-kv/verification.js';
-import { mimeRecords, Workload } from '../../../examples/replicated-kv/workload.js';
+import { noHistory, type Call, type Return } from '../../../examples/replicated-kv/history.ts';
+import { killPoints } from '../../../examples/replicated-kv/kill-schedule.ts';
+import { encodePut, KvStateMachine, type Entry, type Json } from '../../../examples/replicated-kv/kv-state-machine.ts';
+import { Progress } from '../../../examples/replicated-kv/progress.ts';
+import { RecordedHistory } from '../../../examples/replicated-kv/recorded-history.ts';
+import { listProblems, hasPassed, jsonLine } from '../../../examples/replicated-kv/report.ts';
+import { verify, type Verdict } from '../../../examples/replicated-kv/verification.ts';
+import { mimeRecords, Workload } from '../../../examples/replicated-kv/workload.ts';
 
 function machineWithEntries(count: number): KvStateMachine {
   const machine = new KvStateMachine();

@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { budget } from '../../support/budget.js';
-import { parseOptions } from '../../../examples/reverse-proxy/options.js';
-import { exampleForTests } from '../process/example.js';
+import { budget } from '../../support/budget.ts';
+import { parseOptions } from '../../../examples/reverse-proxy/options.ts';
+import { exampleForTests } from '../process/example.ts';
 
 const TIMEOUT_MS = 90_000;
 

@@ -3,9 +3,9 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { KeyDistribution } from '../../../examples/ring-explorer/measure.js';
-import { isThorough } from '../../support/budget.js';
-import { bundledForTests } from '../process/bundle.js';
+import type { KeyDistribution } from '../../../examples/ring-explorer/measure.ts';
+import { isThorough } from '../../support/budget.ts';
+import { bundledForTests } from '../process/bundle.ts';
 
 const program = bundledForTests(['examples/ring-explorer/main.ts']);
 

@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { RestartProgress } from 'quorate/health';
-import { isThorough } from '../../support/budget.js';
-import { parseOptions } from '../../../examples/rolling-restart/options.js';
-import type { DemoProcess } from '../process/demo-process.js';
-import { exampleForTests } from '../process/example.js';
+import { isThorough } from '../../support/budget.ts';
+import { parseOptions } from '../../../examples/rolling-restart/options.ts';
+import type { DemoProcess } from '../process/demo-process.ts';
+import { exampleForTests } from '../process/example.ts';
 
 const TIMEOUT_MS = 90_000;
 

@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { describe, expect, it } from 'vitest';
-import { parseOptions } from '../../../examples/rpc-shop/options.js';
-import { exampleForTests } from '../process/example.js';
+import { parseOptions } from '../../../examples/rpc-shop/options.ts';
+import { exampleForTests } from '../process/example.ts';
 
 const TIMEOUT_MS = 90_000;
 

@@ -1,7 +1,7 @@
 import { openTestCluster, openTestState } from 'quorate/state/testing';
 import { expect, it } from 'vitest';
-import { booking2 } from '../../../examples/seats/booking-2.js';
-import { booking } from '../../../examples/seats/booking.js';
+import { booking2 } from '../../../examples/seats/booking-2.ts';
+import { booking } from '../../../examples/seats/booking.ts';
 
 it('version 2 of the seats example limits each user to two seats, but keeps existing holds', async () => {
   await using seats = await openTestState(booking);

@@ -1,6 +1,6 @@
 import { openTestState } from 'quorate/state/testing';
 import { expect, it } from 'vitest';
-import { booking } from '../../../examples/seats/booking.js';
+import { booking } from '../../../examples/seats/booking.ts';
 
 it('the seats example refuses to hold a taken seat, and releases an unsold seat on expiry', async () => {
   await using seats = await openTestState(booking);

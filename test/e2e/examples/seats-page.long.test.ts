@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { chromium, type Page } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { findProgram, isInstalled } from '../../support/servers/installed.js';
+import { findProgram, isInstalled } from '../../support/servers/installed.ts';
 
 /** Runs `serve.ts` unbundled, as a user would. */
 function serve() {

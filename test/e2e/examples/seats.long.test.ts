@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { describe, expect, it } from 'vitest';
-import type { Contents } from '../../../examples/seats/protocol.js';
-import { judge } from '../../../examples/seats/verdict.js';
-import { exampleForTests } from '../process/example.js';
+import type { Contents } from '../../../examples/seats/protocol.ts';
+import { judge } from '../../../examples/seats/verdict.ts';
+import { exampleForTests } from '../process/example.ts';
 
 const start = exampleForTests('seats', 'child');
 

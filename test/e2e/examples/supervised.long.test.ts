@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { parseOptions } from '../../../examples/supervised/options.js';
-import { exampleForTests } from '../process/example.js';
+import { parseOptions } from '../../../examples/supervised/options.ts';
+import { exampleForTests } from '../process/example.ts';
 
 const start = exampleForTests('supervised', 'member');
 

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { bundledForTests } from '../process/bundle.js';
+import { bundledForTests } from '../process/bundle.ts';
 
 const program = bundledForTests(['examples/ticket-sale/main.ts']);
 

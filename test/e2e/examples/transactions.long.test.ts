@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { budget } from '../../support/budget.js';
-import { exampleForTests } from '../process/example.js';
+import { budget } from '../../support/budget.ts';
+import { exampleForTests } from '../process/example.ts';
 
 const TIMEOUT_MS = 90_000;
 

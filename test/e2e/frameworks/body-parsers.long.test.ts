@@ -1,9 +1,9 @@
 import type { RequestListener } from 'node:http';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { fetchListener } from '../../../src/entries/http/node.js';
-import { serveListener } from '../../traffic/http/serve-listener.js';
-import { installFrameworks } from './install.js';
+import { fetchListener } from '../../../src/entries/http/node.ts';
+import { serveListener } from '../../traffic/http/serve-listener.ts';
+import { installFrameworks } from './install.ts';
 
 installFrameworks();
 const { default: express5 } = await import('express');

@@ -5,12 +5,12 @@ import type { RequestHandler } from 'express';
 import type { Options } from 'express-rate-limit';
 import Sqlite from 'libsql';
 import { afterEach, describe, expect, it } from 'vitest';
-import { expressRateLimitStore, RedisRateLimiter, SqlRateLimiter } from '../../../src/entries/resilience.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startRedis } from '../../support/servers/redis.js';
-import { until } from '../../support/until.js';
-import { installFrameworks } from './install.js';
+import { expressRateLimitStore, RedisRateLimiter, SqlRateLimiter } from '../../../src/entries/resilience.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startRedis } from '../../support/servers/redis.ts';
+import { until } from '../../support/until.ts';
+import { installFrameworks } from './install.ts';
 
 installFrameworks();
 const { default: express } = await import('express');

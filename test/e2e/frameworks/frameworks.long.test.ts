@@ -5,10 +5,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { Agent, request, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { expect, it, type TestContext } from 'vitest';
-import { isInstalled } from '../../support/servers/installed.js';
-import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
-import { freePorts } from '../process/free-ports.js';
-import { installFrameworks } from './install.js';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
+import { freePorts } from '../process/free-ports.ts';
+import { installFrameworks } from './install.ts';
 
 installFrameworks();
 

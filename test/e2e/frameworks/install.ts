@@ -1,4 +1,4 @@
-import { installPackages } from '../../../scripts/bench/packages.js';
+import { installPackages } from '../../../scripts/bench/packages.ts';
 
 /** Installs this folder's packages if they are missing. Import them only afterwards, with `import()`. */
 export function installFrameworks(): void {

@@ -4,9 +4,9 @@ import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { entries } from '../../../scripts/entries.js';
-import { freePorts } from '../process/free-ports.js';
-import { install, packCheckout, run } from '../../tooling/installed-package.js';
-import { installFrameworks } from './install.js';
+import { freePorts } from '../process/free-ports.ts';
+import { install, packCheckout, run } from '../../tooling/installed-package.ts';
+import { installFrameworks } from './install.ts';
 
 installFrameworks();
 const [port] = await freePorts(1);

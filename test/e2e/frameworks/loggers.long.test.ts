@@ -1,8 +1,8 @@
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { consoleLog, countLines, type Logger } from '../../../src/entries/metrics.js';
-import { installFrameworks } from './install.js';
+import { consoleLog, countLines, type Logger } from '../../../src/entries/metrics.ts';
+import { installFrameworks } from './install.ts';
 
 installFrameworks();
 const { pino } = await import('pino');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Cache } from '../../../src/entries/cache.js';
-import { Histogram } from '../../../src/entries/core.js';
+import { Cache } from '../../../src/entries/cache.ts';
+import { Histogram } from '../../../src/entries/core.ts';
 import {
   cacheMetrics,
   collector,
@@ -10,10 +10,10 @@ import {
   Metrics,
   registerMetrics,
   type Metric,
-} from '../../../src/entries/metrics.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { promtool } from '../../tools/metrics/promtool.js';
-import { installFrameworks } from './install.js';
+} from '../../../src/entries/metrics.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { promtool } from '../../tools/metrics/promtool.ts';
+import { installFrameworks } from './install.ts';
 
 installFrameworks();
 const { AggregatorRegistry, Counter, Gauge, Registry } = await import('prom-client');

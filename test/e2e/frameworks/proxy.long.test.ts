@@ -1,9 +1,9 @@
 import { createRequire } from 'node:module';
 import type { RequestHandler } from 'express';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { reverseProxy } from '../../../src/entries/http/node.js';
-import { SmallServer } from '../../traffic/health/node/small-server.js';
-import { installFrameworks } from './install.js';
+import { reverseProxy } from '../../../src/entries/http/node.ts';
+import { SmallServer } from '../../traffic/health/node/small-server.ts';
+import { installFrameworks } from './install.ts';
 
 installFrameworks();
 const load = createRequire(import.meta.url);

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe } from 'vitest';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startRedis } from '../../support/servers/redis.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { freePorts } from '../process/free-ports.js';
-import { startDatabase } from '../../services/transaction/databases.js';
-import { describeAppLifecycle } from './app.js';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startRedis } from '../../support/servers/redis.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from '../process/free-ports.ts';
+import { startDatabase } from '../../services/transaction/databases.ts';
+import { describeAppLifecycle } from './app.ts';
 
 const SERVERS = {
   postgres: () => startDatabase('postgres'),

@@ -1,5 +1,5 @@
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { describeAppLifecycle } from './app.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { describeAppLifecycle } from './app.ts';
 
 describeAppLifecycle('SQLite', async () => {
   const url = `sqlite:${await temporaryDirectory()}/shop.db`;

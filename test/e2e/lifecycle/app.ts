@@ -2,9 +2,9 @@ import { expect } from 'vitest';
 import { openApp, type App, type AppOptions } from 'quorate/app';
 import { Mutex } from 'quorate/coordination';
 import { saga } from 'quorate/transaction';
-import { budget } from '../../support/budget.js';
-import { INITIAL, type Deployment, type Instance } from './deployment.js';
-import { describeLifecycle } from './scenarios.js';
+import { budget } from '../../support/budget.ts';
+import { INITIAL, type Deployment, type Instance } from './deployment.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 /** The storage backend that an app's processes share. */
 interface Backend {

@@ -1,9 +1,9 @@
 import { vi } from 'vitest';
 import { connectStore, openStore } from 'quorate/coordination/node';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { freePorts } from '../process/free-ports.js';
-import { deploy, type StoreBackend } from './coordination.js';
-import { describeLifecycle } from './scenarios.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from '../process/free-ports.ts';
+import { deploy, type StoreBackend } from './coordination.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 async function overTcp(): Promise<StoreBackend> {
   const members = { store: `127.0.0.1:${(await freePorts(1))[0]}` };

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { createStore, unavailableError, type StoreEngine } from 'quorate/coordination';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { clientOf } from '../../services/coordination/owners.js';
-import { deploy, type StoreBackend } from './coordination.js';
-import { INITIAL, World } from './deployment.js';
-import { describeLifecycle } from './scenarios.js';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { clientOf } from '../../services/coordination/owners.ts';
+import { deploy, type StoreBackend } from './coordination.ts';
+import { INITIAL, World } from './deployment.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 /** One process's connection to a shared engine. */
 function connect(engine: StoreEngine, isPartitioned: () => boolean): StoreEngine {

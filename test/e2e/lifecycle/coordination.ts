@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { z } from 'zod';
 import { Election, Registry, Settings, type CoordinationStore, type Grant } from 'quorate/coordination';
 import { openShards } from 'quorate/shards';
-import type { Deployment, Instance, World } from './deployment.js';
+import type { Deployment, Instance, World } from './deployment.ts';
 
 /** The store that the processes share, with helpers that wait on its real or virtual clock. */
 export interface StoreBackend extends AsyncDisposable {

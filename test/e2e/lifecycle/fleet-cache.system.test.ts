@@ -2,9 +2,9 @@ import { expect } from 'vitest';
 import { FleetCache } from 'quorate/cache/fleet';
 import type { Transport } from 'quorate/core';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { freePorts } from '../process/free-ports.js';
-import type { Deployment, Instance, World } from './deployment.js';
-import { describeLifecycle } from './scenarios.js';
+import { freePorts } from '../process/free-ports.ts';
+import type { Deployment, Instance, World } from './deployment.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 interface Server {
   readonly transport: Transport;

@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
 import type { Transport } from 'quorate/core';
 import { Heartbeats } from 'quorate/detector/heartbeats';
-import type { Deployment, Instance, World } from './deployment.js';
-import { networkOf } from './network.js';
-import { describeLifecycle } from './scenarios.js';
+import type { Deployment, Instance, World } from './deployment.ts';
+import { networkOf } from './network.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 /** One monitor watches workers, which report their version. */
 function deploy(world: World): Deployment {

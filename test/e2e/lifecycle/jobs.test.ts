@@ -3,8 +3,8 @@ import { QuorateError } from 'quorate/core';
 import { memoryStore } from 'quorate/coordination';
 import { Jobs, openSchedule, type JobEngine } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
-import { World, type Deployment } from './deployment.js';
-import { describeLifecycle } from './scenarios.js';
+import { World, type Deployment } from './deployment.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 const MINUTE = 60_000;
 

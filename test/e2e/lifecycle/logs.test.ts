@@ -6,9 +6,9 @@ import { MultiPaxosNode } from 'quorate/paxos';
 import { RaftNode, seedNewCluster } from 'quorate/raft';
 import { MemoryJournal, MemoryStore } from 'quorate/storage/memory';
 import { ZabNode } from 'quorate/zab';
-import { INITIAL, type Deployment, type Instance, type World } from './deployment.js';
-import { networkOf } from './network.js';
-import { describeLifecycle } from './scenarios.js';
+import { INITIAL, type Deployment, type Instance, type World } from './deployment.ts';
+import { networkOf } from './network.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 const members = Object.fromEntries(INITIAL.map(({ id, address }) => [id, address]));
 const SMALL_LOG = { snapshotEveryEntries: 20, trailingEntries: 5 };

@@ -2,9 +2,9 @@ import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { expect, vi } from 'vitest';
 import { openMembership, type GroupMember } from 'quorate/membership/node';
-import { freePorts } from '../process/free-ports.js';
-import type { Deployment } from './deployment.js';
-import { describeLifecycle } from './scenarios.js';
+import { freePorts } from '../process/free-ports.ts';
+import type { Deployment } from './deployment.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 /** Real sockets. The seed is one DNS name with a record for each member, newest first, like a headless Service. */
 async function deploy(): Promise<Deployment> {

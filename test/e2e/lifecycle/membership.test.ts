@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import { Membership } from 'quorate/membership';
-import { INITIAL, type Deployment, type Instance, type World } from './deployment.js';
-import { networkOf } from './network.js';
-import { describeLifecycle } from './scenarios.js';
+import { INITIAL, type Deployment, type Instance, type World } from './deployment.ts';
+import { networkOf } from './network.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 /** The model: each member lists exactly the running members on its side of a partition, with their versions. */
 function deploy(world: World): Deployment {

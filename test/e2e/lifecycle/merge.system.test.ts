@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { counter } from 'quorate/merge';
 import { openMergeReplica } from 'quorate/merge/replica';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { freePorts } from '../process/free-ports.js';
+import { freePorts } from '../process/free-ports.ts';
 
 it('MergeReplica without journals loses no update during rolling deploys over TCP', async () => {
   const ports = await freePorts(9);

@@ -3,9 +3,9 @@ import type { Transport } from 'quorate/core';
 import { counter, map, set } from 'quorate/merge';
 import { openMergeReplica, type MergeReplica } from 'quorate/merge/replica';
 import { MemoryJournal } from 'quorate/storage/memory';
-import { INITIAL, type Deployment, type Instance, type World } from './deployment.js';
-import { networkOf } from './network.js';
-import { describeLifecycle } from './scenarios.js';
+import { INITIAL, type Deployment, type Instance, type World } from './deployment.ts';
+import { networkOf } from './network.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 const shape = { sales: counter(), logins: set<number>(), hits: map(counter()) };
 

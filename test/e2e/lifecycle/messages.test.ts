@@ -10,9 +10,9 @@ import {
   type Relay,
   type RelayOptions,
 } from 'quorate/transaction';
-import { connectionReset, intercept } from '../../services/transaction/intercept.js';
-import type { Deployment, World } from './deployment.js';
-import { describeLifecycle } from './scenarios.js';
+import { connectionReset, intercept } from '../../services/transaction/intercept.ts';
+import type { Deployment, World } from './deployment.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 /** The second version of the program adds a field. */
 type Body = { readonly order: number; readonly currency?: string };

@@ -1,6 +1,6 @@
 import type { Transport } from 'quorate/core';
 import { createTransport } from 'quorate/transport/custom';
-import type { Instance, World } from './deployment.js';
+import type { Instance, World } from './deployment.ts';
 
 /** Returns a factory of transports that deliver by address, so a packet sent to a server's old address is lost. */
 export function networkOf({ clock, isolated }: World): (instance: Instance) => Transport {

@@ -6,9 +6,9 @@ import { tcpProxy } from 'quorate/balancer/node';
 import type { Clock } from 'quorate/core';
 import { balancedFetch } from 'quorate/http';
 import { reverseProxy, type ReverseProxy } from 'quorate/http/node';
-import { freePorts } from '../process/free-ports.js';
-import { INITIAL, type Deployment, type Instance, type World } from './deployment.js';
-import { describeLifecycle } from './scenarios.js';
+import { freePorts } from '../process/free-ports.ts';
+import { INITIAL, type Deployment, type Instance, type World } from './deployment.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 type Pool = Pick<ReverseProxy, 'setServers' | 'status' | 'close'>;
 type OpenBalancer = (options: {

@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
 import type { Transport } from 'quorate/core';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { nextTurn } from '../../support/next-turn.js';
-import { freePorts } from '../process/free-ports.js';
-import type { World } from './deployment.js';
-import { deployBroadcast, deployRegisters, deployState, type Network } from './replication.js';
-import { describeLifecycle } from './scenarios.js';
+import { nextTurn } from '../../support/next-turn.ts';
+import { freePorts } from '../process/free-ports.ts';
+import type { World } from './deployment.ts';
+import { deployBroadcast, deployRegisters, deployState, type Network } from './replication.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 /**
  * A network of real sockets on a virtual clock. The clock advances in small steps so that the sockets are read in

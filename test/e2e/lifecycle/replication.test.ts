@@ -1,7 +1,7 @@
-import type { World } from './deployment.js';
-import { networkOf } from './network.js';
-import { deployBroadcast, deployRegisters, deployState, type Network } from './replication.js';
-import { describeLifecycle } from './scenarios.js';
+import type { World } from './deployment.ts';
+import { networkOf } from './network.ts';
+import { deployBroadcast, deployRegisters, deployState, type Network } from './replication.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 const simulated = (world: World): Network => ({ connect: networkOf(world), addressOf: ({ address }) => address });
 

@@ -4,7 +4,7 @@ import type { Transport } from 'quorate/core';
 import { RegisterNode } from 'quorate/paxos';
 import { counter, defineState, openReplica } from 'quorate/state';
 import { MemoryJournal, MemoryStore } from 'quorate/storage/memory';
-import { INITIAL, type Deployment, type Instance, type World } from './deployment.js';
+import { INITIAL, type Deployment, type Instance, type World } from './deployment.ts';
 
 export interface Network {
   readonly connect: (instance: Instance) => Transport | Promise<Transport>;

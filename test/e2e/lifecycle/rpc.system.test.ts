@@ -18,9 +18,9 @@ import {
 import { grpcClient, openGrpcServer } from 'quorate/rpc/grpc';
 import { httpClient, httpHandler } from 'quorate/rpc/http';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { freePorts } from '../process/free-ports.js';
-import type { Deployment, Instance, World } from './deployment.js';
-import { describeLifecycle } from './scenarios.js';
+import { freePorts } from '../process/free-ports.ts';
+import type { Deployment, Instance, World } from './deployment.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 const shop = defineService(
   'shop',

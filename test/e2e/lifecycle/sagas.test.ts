@@ -9,8 +9,8 @@ import {
   type Coordinator,
   type Saga,
 } from 'quorate/transaction';
-import type { Deployment, World } from './deployment.js';
-import { describeLifecycle } from './scenarios.js';
+import type { Deployment, World } from './deployment.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 const DAY = 86_400_000;
 

@@ -1,6 +1,6 @@
 import { describe, it } from 'vitest';
-import { budget } from '../../support/budget.js';
-import { INITIAL, World, type Deployment, type Instance } from './deployment.js';
+import { budget } from '../../support/budget.ts';
+import { INITIAL, World, type Deployment, type Instance } from './deployment.ts';
 
 const HOUR_MS = 3_600_000;
 /** The quick runs stop after eight days, when retention periods of a week have passed. */

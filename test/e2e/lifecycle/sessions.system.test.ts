@@ -5,9 +5,9 @@ import { openRequests, type CommittedCommand } from 'quorate/host';
 import { LeaderRoute, openSession, serveClients, withSessions, type Session } from 'quorate/host/sessions';
 import { RaftNode } from 'quorate/raft';
 import { MemoryJournal, MemoryStore } from 'quorate/storage/memory';
-import { INITIAL, type Deployment, type Instance, type World } from './deployment.js';
-import { networkOf } from './network.js';
-import { describeLifecycle } from './scenarios.js';
+import { INITIAL, type Deployment, type Instance, type World } from './deployment.ts';
+import { networkOf } from './network.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 const members = Object.fromEntries(INITIAL.map(({ id, address }) => [id, address]));
 

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { memoryStreams, Projection, Streams } from 'quorate/stream';
-import type { Deployment, World } from './deployment.js';
-import { describeLifecycle } from './scenarios.js';
+import type { Deployment, World } from './deployment.ts';
+import { describeLifecycle } from './scenarios.ts';
 
 const KEYS = ['ann', 'bob', 'cy'];
 

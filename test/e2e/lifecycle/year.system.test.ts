@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { openCoordinator, saga } from '../../../src/entries/transaction.js';
-import { inCluster } from '../../services/app/embedded/cluster.js';
+import { openCoordinator, saga } from '../../../src/entries/transaction.ts';
+import { inCluster } from '../../services/app/embedded/cluster.ts';
 
 const DAY_MS = 86_400_000;
 /**

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { installPackages } from '../../../scripts/bench/packages.js';
+import { installPackages } from '../../../scripts/bench/packages.ts';
 
 /** Installs the ORMs if they are missing, and generates the Prisma client. */
 export function installOrms(): void {

@@ -16,13 +16,13 @@ import {
   saga,
 } from 'quorate/transaction';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { onEachDatabase, availableServers } from '../../services/transaction/databases.js';
-import { Latch } from '../../services/transaction/latch.js';
-import { installOrms } from './install.js';
-import type { Orm } from './orms.js';
+import { onEachDatabase, availableServers } from '../../services/transaction/databases.ts';
+import { Latch } from '../../services/transaction/latch.ts';
+import { installOrms } from './install.ts';
+import type { Orm } from './orms.ts';
 
 installOrms();
-const { orms } = await import('./orms.js');
+const { orms } = await import('./orms.ts');
 
 const ignore = (): void => {};
 const refuse = () => Promise.reject(new Error('refused'));

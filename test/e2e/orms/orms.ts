@@ -10,11 +10,11 @@ import { CamelCasePlugin, Kysely, MysqlDialect, ParseJSONResultsPlugin, Postgres
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import type { DriverQuery, Query } from 'quorate/sql';
-import * as drizzle from './recipes/drizzle.js';
-import * as knexRecipe from './recipes/knex.js';
-import * as kysely from './recipes/kysely.js';
-import * as mysql from './recipes/mysql.js';
-import * as prisma from './recipes/prisma.js';
+import * as drizzle from './recipes/drizzle.ts';
+import * as knexRecipe from './recipes/knex.ts';
+import * as kysely from './recipes/kysely.ts';
+import * as mysql from './recipes/mysql.ts';
+import * as prisma from './recipes/prisma.ts';
 
 /** Adds money to an account, and resolves with the number of changed rows. */
 export type Pay = (id: number, amount: number) => Promise<number>;

@@ -13,8 +13,8 @@ import {
   SqliteQueryCompiler,
 } from 'kysely';
 import type { DatabaseTestProgram } from 'quorate/app/testing';
-import { drizzleIn, queryOf as drizzleQuery } from './recipes/drizzle.js';
-import { kyselyIn, queryOf as kyselyQuery } from './recipes/kysely.js';
+import { drizzleIn, queryOf as drizzleQuery } from './recipes/drizzle.ts';
+import { kyselyIn, queryOf as kyselyQuery } from './recipes/kysely.ts';
 
 type Tables = { orders: { id: string } };
 

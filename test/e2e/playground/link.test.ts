@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { TimedAction } from '../../../examples/playground/cluster/actions.js';
-import { formatLink, parseLink } from '../../../examples/playground/cluster/link.js';
-import { Run } from '../../../examples/playground/cluster/run.js';
+import type { TimedAction } from '../../../examples/playground/cluster/actions.ts';
+import { formatLink, parseLink } from '../../../examples/playground/cluster/link.ts';
+import { Run } from '../../../examples/playground/cluster/run.ts';
 
 const actions: readonly TimedAction[] = [
   { at: 220, action: { type: 'stop', node: 'n2' } },

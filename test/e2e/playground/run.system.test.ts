@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Run } from '../../../examples/playground/cluster/run.js';
+import { Run } from '../../../examples/playground/cluster/run.ts';
 
 const FRESH = { seed: 4, size: 5, actions: [] };
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Sale } from '../../../examples/playground/lock/sale.js';
+import { Sale } from '../../../examples/playground/lock/sale.ts';
 
 /** Pauses the lock's owner for `pausedMs`, so that the other seller takes over, and then resumes it. */
 async function pauseOwner(fenced: boolean, pausedMs = 6000): Promise<Sale> {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { buildPlayground } from '../../../scripts/site/playground.js';
+import { buildPlayground } from '../../../scripts/site/playground.ts';
 
 it('the playground is smaller than 170 kB when gzipped', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-playground-'));

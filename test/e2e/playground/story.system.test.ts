@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import type { Run } from '../../../examples/playground/cluster/run.js';
-import { opening, tour, type Step } from '../../../examples/playground/cluster/story.js';
-import { guides } from '../../../examples/playground/guides.js';
+import type { Run } from '../../../examples/playground/cluster/run.ts';
+import { opening, tour, type Step } from '../../../examples/playground/cluster/story.ts';
+import { guides } from '../../../examples/playground/guides.ts';
 
 const leaderOf = (run: Run): string => run.cluster.lastLeader!.id;
 const stopLeader = (run: Run): void => run.act({ type: 'stop', node: leaderOf(run) });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Traffic } from '../../../examples/playground/balancing/traffic.js';
+import { Traffic } from '../../../examples/playground/balancing/traffic.ts';
 
 it('a slow server hurts the p99 latency of round robin most, and of peak EWMA least', () => {
   const traffic = new Traffic(1);

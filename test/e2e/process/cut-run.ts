@@ -6,10 +6,10 @@
  */
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ServerProcess } from '../../../examples/replicated-kv/server-process.js';
-import type { NodeId } from '../../../src/entries/core.js';
-import { KvClients } from './kv-clients.js';
-import { Network } from './network.js';
+import { ServerProcess } from '../../../examples/replicated-kv/server-process.ts';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { KvClients } from './kv-clients.ts';
+import { Network } from './network.ts';
 
 /** The result of a run. */
 export interface PartitionRunReport {

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import { bundleExample } from './bundle.js';
-import { startDemo, type DemoProcess } from './demo-process.js';
+import { bundleExample } from './bundle.ts';
+import { startDemo, type DemoProcess } from './demo-process.ts';
 
 /**
  * Bundles an example and its child program in `beforeAll`. Returns a function that starts the example with a fresh

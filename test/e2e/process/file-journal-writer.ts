@@ -1,4 +1,4 @@
-import { openFileJournal } from '../../../src/entries/storage/file.js';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
 
 /**
  * Appends to the journal in the directory given until it is killed or the disk fails, eight appends at a time, with a

@@ -3,10 +3,10 @@ import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.js';
-import { budget } from '../../support/budget.js';
-import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { bundledForTests } from './bundle.js';
+import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.ts';
+import { budget } from '../../support/budget.ts';
+import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { bundledForTests } from './bundle.ts';
 
 const program = bundledForTests(['test/e2e/process/file-journal-writer.ts']);
 

@@ -5,9 +5,9 @@
  */
 import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { Heartbeats, type HeartbeatsEvents } from '../../../src/entries/detector/heartbeats.js';
-import { localGpid } from '../../../src/entries/id/node.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
+import { Heartbeats, type HeartbeatsEvents } from '../../../src/entries/detector/heartbeats.ts';
+import { localGpid } from '../../../src/entries/id/node.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
 
 export interface HeartbeatsProcessOptions {
   readonly id: string;

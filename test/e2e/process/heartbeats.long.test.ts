@@ -4,13 +4,13 @@ import { constants, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it, type TestContext } from 'vitest';
-import type { Channel } from '../../../src/entries/core.js';
-import { Heartbeats, type HeartbeatsEvents } from '../../../src/entries/detector/heartbeats.js';
-import { localGpid } from '../../../src/entries/id/node.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { bundledForTests } from './bundle.js';
-import { freePorts } from './free-ports.js';
-import type { HeartbeatsProcessOptions } from './heartbeats-process.js';
+import type { Channel } from '../../../src/entries/core.ts';
+import { Heartbeats, type HeartbeatsEvents } from '../../../src/entries/detector/heartbeats.ts';
+import { localGpid } from '../../../src/entries/id/node.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { bundledForTests } from './bundle.ts';
+import { freePorts } from './free-ports.ts';
+import type { HeartbeatsProcessOptions } from './heartbeats-process.ts';
 
 const program = bundledForTests(['test/e2e/process/heartbeats-process.ts']);
 /** With the default detector a process is suspected after two and a half seconds of silence. */

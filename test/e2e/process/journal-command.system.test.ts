@@ -1,11 +1,11 @@
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { entry } from '../../io/storage/records.js';
-import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-journal.js';
-import { freePorts } from './free-ports.js';
-import { journalPrograms } from './journal-servers.js';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { entry } from '../../io/storage/records.ts';
+import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from './free-ports.ts';
+import { journalPrograms } from './journal-servers.ts';
 
 const { start, quorate } = journalPrograms();
 

@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { freePorts } from './free-ports.js';
-import { journalPrograms, type Server } from './journal-servers.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from './free-ports.ts';
+import { journalPrograms, type Server } from './journal-servers.ts';
 
 const programs = journalPrograms();
 

@@ -4,11 +4,11 @@
  * closes.
  */
 import { createInterface } from 'node:readline';
-import { isQuorateError } from '../../../src/entries/core.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { Lines } from './lines.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { Lines } from './lines.ts';
 
 export interface ServerOptions {
   readonly id: string;

@@ -1,8 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { onTestFinished } from 'vitest';
-import { bundledForTests } from './bundle.js';
-import type { ServerOptions } from './journal-server.js';
+import { bundledForTests } from './bundle.ts';
+import type { ServerOptions } from './journal-server.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 

@@ -1,11 +1,11 @@
-import { KvClient } from '../../../examples/replicated-kv/client.js';
-import { CONTENDED_KEYS, Contention } from '../../../examples/replicated-kv/contention.js';
-import { recordCall, type Call, type History, type Return } from '../../../examples/replicated-kv/history.js';
-import { CLUSTER, KV_CHANNEL, type GetReply, type StatusReply } from '../../../examples/replicated-kv/protocol.js';
-import { RecordedHistory, type Consistency } from '../../../examples/replicated-kv/recorded-history.js';
-import { systemClock, type Cancel, type NodeId } from '../../../src/entries/core.js';
-import { openRequests, type Requests } from '../../../src/entries/host.js';
-import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
+import { KvClient } from '../../../examples/replicated-kv/client.ts';
+import { CONTENDED_KEYS, Contention } from '../../../examples/replicated-kv/contention.ts';
+import { recordCall, type Call, type History, type Return } from '../../../examples/replicated-kv/history.ts';
+import { CLUSTER, KV_CHANNEL, type GetReply, type StatusReply } from '../../../examples/replicated-kv/protocol.ts';
+import { RecordedHistory, type Consistency } from '../../../examples/replicated-kv/recorded-history.ts';
+import { systemClock, type Cancel, type NodeId } from '../../../src/entries/core.ts';
+import { openRequests, type Requests } from '../../../src/entries/host.ts';
+import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.ts';
 
 /** A generous timeout for every wait in this file. */
 const TIMEOUT_MS = 10_000;

@@ -1,7 +1,7 @@
 import { pathToFileURL } from 'node:url';
 import { onTestFinished } from 'vitest';
-import type * as example from '../../../examples/replicated-kv/cluster.js';
-import { bundledForTests } from './bundle.js';
+import type * as example from '../../../examples/replicated-kv/cluster.ts';
+import { bundledForTests } from './bundle.ts';
 
 /**
  * Bundles the replicated-kv example; call it at the top level of a test file. Returns a function that starts three

@@ -1,4 +1,4 @@
-import type { CommittedCommand, StateMachine } from '../../../src/entries/host.js';
+import type { CommittedCommand, StateMachine } from '../../../src/entries/host.ts';
 
 /** A state machine that stores each command as a line, and returns the line count. */
 export class Lines implements StateMachine<number> {

@@ -3,8 +3,8 @@
  * member. The parent process holds the document and is reached over IPC. This process never checks that it still holds
  * the lock, and exits with its parent.
  */
-import { Mutex, type CoordinationStore } from '../../../src/entries/coordination.js';
-import { connectStore } from '../../../src/entries/coordination/node.js';
+import { Mutex, type CoordinationStore } from '../../../src/entries/coordination.ts';
+import { connectStore } from '../../../src/entries/coordination/node.ts';
 
 /** A request to the document. */
 export interface DocumentRequest {

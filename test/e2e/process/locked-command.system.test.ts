@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { CoordinationStore } from '../../../src/entries/coordination.js';
-import { openStore } from '../../../src/entries/coordination/node.js';
-import { accessOf } from '../../../src/services/coordination/embedded/access.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { bundledForTests } from './bundle.js';
-import { freePorts } from './free-ports.js';
+import type { CoordinationStore } from '../../../src/entries/coordination.ts';
+import { openStore } from '../../../src/entries/coordination/node.ts';
+import { accessOf } from '../../../src/services/coordination/embedded/access.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { bundledForTests } from './bundle.ts';
+import { freePorts } from './free-ports.ts';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);
 

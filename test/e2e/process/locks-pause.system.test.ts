@@ -1,14 +1,14 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
-import { openStore } from '../../../src/entries/coordination/node.js';
-import { isQuorateError } from '../../../src/entries/core.js';
-import { budget } from '../../support/budget.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { SharedDocument } from '../../services/coordination/histories/document.js';
-import { bundledForTests } from './bundle.js';
-import { freePorts } from './free-ports.js';
-import type { DocumentAnswer, DocumentRequest } from './lock-owner.js';
-import { pause } from './pause.js';
+import { openStore } from '../../../src/entries/coordination/node.ts';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { budget } from '../../support/budget.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { SharedDocument } from '../../services/coordination/histories/document.ts';
+import { bundledForTests } from './bundle.ts';
+import { freePorts } from './free-ports.ts';
+import type { DocumentAnswer, DocumentRequest } from './lock-owner.ts';
+import { pause } from './pause.ts';
 
 const program = bundledForTests(['test/e2e/process/lock-owner.ts']);
 

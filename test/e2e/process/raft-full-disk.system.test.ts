@@ -1,15 +1,15 @@
 import { symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { openFileJournal, type FileJournalOptions } from '../../../src/entries/storage/file.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { isThorough } from '../../support/budget.js';
-import { MAY_MOUNT, SMALL_DISK, smallDisk, type SmallDisk } from '../../io/storage/small-disk.js';
-import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { KvClients } from './kv-clients.js';
-import { kvClusters } from './kv-cluster.js';
-import { Lines } from './lines.js';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { openFileJournal, type FileJournalOptions } from '../../../src/entries/storage/file.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { isThorough } from '../../support/budget.ts';
+import { MAY_MOUNT, SMALL_DISK, smallDisk, type SmallDisk } from '../../io/storage/small-disk.ts';
+import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { KvClients } from './kv-clients.ts';
+import { kvClusters } from './kv-cluster.ts';
+import { Lines } from './lines.ts';
 
 const startKvCluster = kvClusters();
 

@@ -1,10 +1,10 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { bundledForTests } from './bundle.js';
-import type { PartitionRunReport } from './cut-run.js';
-import { detectIsolation } from './network.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { bundledForTests } from './bundle.ts';
+import type { PartitionRunReport } from './cut-run.ts';
+import { detectIsolation } from './network.ts';
 
 const namespaceSupport = detectIsolation();
 const skipped =

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { isQuorateError } from '../../../src/entries/core.js';
-import { RaftNode, type RaftNodeEvents } from '../../../src/entries/raft.js';
-import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.js';
-import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { line, Notebook } from '../../replication/raft/node-cluster.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { RaftNode, type RaftNodeEvents } from '../../../src/entries/raft.ts';
+import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.ts';
+import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { line, Notebook } from '../../replication/raft/node-cluster.ts';
 
 const IDS = ['a', 'b', 'c'];
 /** A generous timeout for every wait in this file. */

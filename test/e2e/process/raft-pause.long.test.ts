@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { kvClusters } from './kv-cluster.js';
-import { KvClients } from './kv-clients.js';
-import { pause } from './pause.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { kvClusters } from './kv-cluster.ts';
+import { KvClients } from './kv-clients.ts';
+import { pause } from './pause.ts';
 
 const startKvCluster = kvClusters();
 

@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import type { NodeId, Transport } from '../../../src/entries/core.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { parseRecording, RecordingTransport, VirtualClock, type Recording } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { isThorough } from '../../support/budget.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { bundledForTests } from './bundle.js';
-import { Lines } from './lines.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import type { NodeId, Transport } from '../../../src/entries/core.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { parseRecording, RecordingTransport, VirtualClock, type Recording } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { isThorough } from '../../support/budget.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { bundledForTests } from './bundle.ts';
+import { Lines } from './lines.ts';
 
 /** A generous limit on the lifetime of each child process. */
 const TIMEOUT_MS = 30_000;

@@ -2,10 +2,10 @@
  * Runs a Raft server. Usage: `raft-server.ts ID DIRECTORY OPTIONS`, with the node's options as JSON. Listens on a free
  * port, prints the address, keeps its journal in the directory, and exits when stdin closes.
  */
-import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { Lines } from './lines.js';
+import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { Lines } from './lines.ts';
 
 const [, , id, directory, json] = process.argv;
 const options = JSON.parse(json!) as Partial<RaftNodeOptions<number>>;

@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { ReplicatedLog } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
-import { Notebook } from '../../replication/log/log-cluster.js';
+import type { ReplicatedLog } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { Notebook } from '../../replication/log/log-cluster.ts';
 
 /** A generous timeout for every wait in this file. */
 const WAIT_OPTIONS = { timeout: 60_000, interval: 5 };

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
-import { bundledForTests } from './bundle.js';
+import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { bundledForTests } from './bundle.ts';
 
 const program = bundledForTests(['test/support/commands/replay.ts']);
 const SCRIPT = `{"recording":1,"node":"a"}

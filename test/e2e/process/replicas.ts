@@ -4,14 +4,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startMariadb } from '../../support/servers/mariadb.js';
-import { startNats } from '../../support/servers/nats.js';
-import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
-import { startRedis } from '../../support/servers/redis.js';
-import type { EngineServer } from '../../support/servers/server.js';
-import { freePorts } from './free-ports.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startMariadb } from '../../support/servers/mariadb.ts';
+import { startNats } from '../../support/servers/nats.ts';
+import { postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
+import { startRedis } from '../../support/servers/redis.ts';
+import type { EngineServer } from '../../support/servers/server.ts';
+import { freePorts } from './free-ports.ts';
 
 /** The setup of a kill test. The replicas store their data in an embedded cluster or on a database server. */
 export interface KillSetup {

@@ -2,13 +2,13 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openHistory } from '../../../examples/replicated-kv/history.js';
-import { parseCall } from '../../../examples/replicated-kv/options.js';
-import { fileRecords } from '../../../examples/replicated-kv/workload.js';
-import { checkLinearizability, keyValueModel, parseKeyValueHistory } from '../../../src/entries/testing.js';
-import { budget, isThorough } from '../../support/budget.js';
-import { bundleExample } from './bundle.js';
-import { startDemo, type DemoProcess } from './demo-process.js';
+import { openHistory } from '../../../examples/replicated-kv/history.ts';
+import { parseCall } from '../../../examples/replicated-kv/options.ts';
+import { fileRecords } from '../../../examples/replicated-kv/workload.ts';
+import { checkLinearizability, keyValueModel, parseKeyValueHistory } from '../../../src/entries/testing.ts';
+import { budget, isThorough } from '../../support/budget.ts';
+import { bundleExample } from './bundle.ts';
+import { startDemo, type DemoProcess } from './demo-process.ts';
 
 const TIMEOUT_MS = budget(60_000, 300_000);
 

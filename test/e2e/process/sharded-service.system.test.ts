@@ -7,8 +7,8 @@ import {
   type KeyValueOutput,
 } from 'quorate/testing';
 import { expect, it, onTestFailed, vi } from 'vitest';
-import { budget, FIRST_SEED } from '../../support/budget.js';
-import { ShardedService } from './sharded-service.js';
+import { budget, FIRST_SEED } from '../../support/budget.ts';
+import { ShardedService } from './sharded-service.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 const LEARNERS = ['d', 'e'];

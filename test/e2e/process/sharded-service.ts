@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { bundle } from './bundle.js';
-import { freePorts } from './free-ports.js';
+import { bundle } from './bundle.ts';
+import { freePorts } from './free-ports.ts';
 
 const PAGE = 'docs/guide/tutorials/sharded-service.md';
 const SECRET = 'the secret of this test';

@@ -3,8 +3,8 @@
  * an extra behaviour.
  */
 import { createServer } from 'node:net';
-import { ClosedError } from '../../../src/entries/core.js';
-import { stopOnSignals } from '../../../src/entries/state/node.js';
+import { ClosedError } from '../../../src/entries/core.ts';
+import { stopOnSignals } from '../../../src/entries/state/node.ts';
 
 const hasFlag = (flag: string): boolean => process.argv.includes(flag);
 const print = (line: string): void => void process.stdout.write(`${line}\n`);

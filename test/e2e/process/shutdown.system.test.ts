@@ -2,7 +2,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { bundledForTests } from './bundle.js';
+import { bundledForTests } from './bundle.ts';
 
 const program = bundledForTests(['test/e2e/process/shutdown-program.ts']);
 const IN_ORDER = ['server', 'worker begins', 'worker ends', 'store'];

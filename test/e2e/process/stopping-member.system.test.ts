@@ -4,8 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { bundledForTests } from './bundle.js';
-import { freePorts } from './free-ports.js';
+import { bundledForTests } from './bundle.ts';
+import { freePorts } from './free-ports.ts';
 
 const program = bundledForTests(['test/e2e/process/stopping-member.ts']);
 

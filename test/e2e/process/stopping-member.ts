@@ -2,8 +2,8 @@
  * A store member that is blocked on a lock it already holds when a signal arrives. Usage:
  * `stopping-member.ts ADDRESS DIRECTORY`.
  */
-import { Mutex } from '../../../src/entries/coordination.js';
-import { openStore } from '../../../src/entries/coordination/node.js';
+import { Mutex } from '../../../src/entries/coordination.ts';
+import { openStore } from '../../../src/entries/coordination/node.ts';
 
 const [, , address, directory] = process.argv;
 const store = await openStore({ id: 'a', members: { a: address! }, directory: directory!, stopOnSignals: true });

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { bundledForTests } from './bundle.js';
+import { bundledForTests } from './bundle.ts';
 
 const program = bundledForTests(['test/e2e/process/store-waiter.ts']);
 

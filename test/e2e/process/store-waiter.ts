@@ -13,11 +13,11 @@ import {
   Settings,
   unavailableError,
   type StoreEngine,
-} from '../../../src/entries/coordination.js';
-import { systemClock as clock } from '../../../src/entries/core.js';
-import { EngineCalls } from '../../../src/io/client/engine-calls.js';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { clientOf } from '../../services/coordination/owners.js';
+} from '../../../src/entries/coordination.ts';
+import { systemClock as clock } from '../../../src/entries/core.ts';
+import { EngineCalls } from '../../../src/io/client/engine-calls.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { clientOf } from '../../services/coordination/owners.ts';
 
 const engine = clientOf(new MemoryEngine(clock), clock);
 const store = createStore(engine);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { AdaptiveTimeout } from '../../../src/io/client/adaptive-timeout.js';
+import { AdaptiveTimeout } from '../../../src/io/client/adaptive-timeout.ts';
 
 function setUp() {
   let now = 0;

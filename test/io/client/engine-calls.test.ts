@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { markAsMaintenance, EngineCalls, isMaintenance } from '../../../src/io/client/engine-calls.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { markAsMaintenance, EngineCalls, isMaintenance } from '../../../src/io/client/engine-calls.ts';
 
 const never = (): Promise<never> => new Promise(() => {});
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { checkServerOptions } from '../../../src/io/client/settings.js';
+import { QuorateError } from '../../../src/base/core/errors.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { checkServerOptions } from '../../../src/io/client/settings.ts';
 
 it('`onError` receives a data loss error even while repeated connection errors are suppressed', () => {
   const errors: unknown[] = [];

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkEngineTls } from '../../../src/io/client/tls.js';
+import { checkEngineTls } from '../../../src/io/client/tls.ts';
 
 const pemBlock = (label: string): string => `-----BEGIN ${label}-----\nQUJD\n-----END ${label}-----`;
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { JournalRecord } from '../../../src/entries/core.js';
-import { appendRecords } from '../../../src/entries/host.js';
-import { WatchedJournal } from '../../replication/log/log-cluster.js';
+import type { JournalRecord } from '../../../src/entries/core.ts';
+import { appendRecords } from '../../../src/entries/host.ts';
+import { WatchedJournal } from '../../replication/log/log-cluster.ts';
 
 /** Creates records of the given sizes, in KiB. */
 const records = (...sizes: readonly number[]): JournalRecord[] =>

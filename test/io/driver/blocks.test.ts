@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { decodeBlocks, encodeBlock } from '../../../src/io/driver/blocks.js';
+import { decodeBlocks, encodeBlock } from '../../../src/io/driver/blocks.ts';
 
 const blocks = ['abc', '', 'defghijkl', 'm', ''];
 const bytes = Buffer.concat(blocks.map((block) => encodeBlock(Buffer.from(block))));

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../src/entries/core.js';
-import { ChannelDriver, type ChannelDriverOptions } from '../../../src/entries/host.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { CountingClock } from './counting-clock.js';
+import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../src/entries/core.ts';
+import { ChannelDriver, type ChannelDriverOptions } from '../../../src/entries/host.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { CountingClock } from './counting-clock.ts';
 
 /** A machine that records its inputs and requests a wake-up every second. */
 class RecordingMachine implements Machine<string, string, never, never, null> {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { chunksOf } from '../../../src/entries/host.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { decodeBlocks } from '../../../src/io/driver/blocks.js';
-import { recordChunks } from '../../../src/io/driver/record-checkpoints.js';
-import { replayGroup } from '../../../src/io/driver/replay-group.js';
-import { toArray } from '../../support/to-array.js';
+import { chunksOf } from '../../../src/entries/host.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { decodeBlocks } from '../../../src/io/driver/blocks.ts';
+import { recordChunks } from '../../../src/io/driver/record-checkpoints.ts';
+import { replayGroup } from '../../../src/io/driver/replay-group.ts';
+import { toArray } from '../../support/to-array.ts';
 
 describe('checkpoint chunks', () => {
   it('round-trips records that span several chunks', async () => {

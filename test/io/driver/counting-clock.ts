@@ -1,5 +1,5 @@
-import { soon } from '../../../src/base/waiting/index.js';
-import type { Cancel, Clock } from '../../../src/entries/core.js';
+import { soon } from '../../../src/base/waiting/index.ts';
+import type { Cancel, Clock } from '../../../src/entries/core.ts';
 
 /** A clock that counts its armed timers. */
 export class CountingClock implements Clock {

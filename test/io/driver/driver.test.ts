@@ -7,10 +7,10 @@ import {
   type Effects,
   type Input,
   type Machine,
-} from '../../../src/entries/core.js';
-import { Driver } from '../../../src/entries/host.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { CountingClock } from './counting-clock.js';
+} from '../../../src/entries/core.ts';
+import { Driver } from '../../../src/entries/host.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { CountingClock } from './counting-clock.ts';
 
 type TestEffects = Effects<string, string, string>;
 

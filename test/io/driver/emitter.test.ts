@@ -1,11 +1,11 @@
 import { on, once } from 'node:events';
 import type { EventEmitter } from 'eventemitter3';
 import { describe, expect, expectTypeOf, it } from 'vitest';
-import type { Heartbeats } from '../../../src/entries/detector/heartbeats.js';
-import type { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
-import type { RaftNode } from '../../../src/entries/raft.js';
-import type { ZabNode } from '../../../src/entries/zab.js';
-import { Emitter, type NodeEmitter } from '../../../src/io/driver/emitter.js';
+import type { Heartbeats } from '../../../src/entries/detector/heartbeats.ts';
+import type { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.ts';
+import type { RaftNode } from '../../../src/entries/raft.ts';
+import type { ZabNode } from '../../../src/entries/zab.ts';
+import { Emitter, type NodeEmitter } from '../../../src/io/driver/emitter.ts';
 
 interface Events {
   leader: [id: string | null, term: number];

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeId, PeerStatus, Transport } from '../../../src/entries/core.js';
-import { MemberAddresses, setAddresses } from '../../../src/entries/host.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { Notebook } from '../../replication/log/log-cluster.js';
+import type { NodeId, PeerStatus, Transport } from '../../../src/entries/core.ts';
+import { MemberAddresses, setAddresses } from '../../../src/entries/host.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { Notebook } from '../../replication/log/log-cluster.ts';
 
 /** Creates a transport for node `a` that stores addresses in lower case. Unless `silent`, `status()` lists them. */
 function transport(silent = false): { transport: Transport; addresses: Map<NodeId, string> } {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { Channel } from '../../../src/entries/core.js';
-import { maxPayloadBytes, describeSizeLimit } from '../../../src/io/driver/group.js';
-import { MAX_MEMBERS, parseMembers, sameMembers } from '../../../src/io/driver/members.js';
+import type { Channel } from '../../../src/entries/core.ts';
+import { maxPayloadBytes, describeSizeLimit } from '../../../src/io/driver/group.ts';
+import { MAX_MEMBERS, parseMembers, sameMembers } from '../../../src/io/driver/members.ts';
 
 const list = (ids: Iterable<string>) => Array.from(ids, (id) => ({ id, address: 'here' }));
 

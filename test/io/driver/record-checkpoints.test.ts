@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { RecordCheckpoints, recordChunks } from '../../../src/io/driver/record-checkpoints.js';
-import { replayGroup } from '../../../src/io/driver/replay-group.js';
-import { QuorateError } from '../../../src/entries/core.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { RecordCheckpoints, recordChunks } from '../../../src/io/driver/record-checkpoints.ts';
+import { replayGroup } from '../../../src/io/driver/replay-group.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
 
 /** Appends records of the given sizes one by one, and returns the checkpoint count after each. */
 async function checkpointsAfter(sizes: readonly number[], stateBytes: number): Promise<number[]> {

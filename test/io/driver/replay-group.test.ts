@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { EncryptedJournal } from '../../../src/entries/storage/encrypted.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { checkpoint } from '../../../src/io/driver/checkpoint.js';
-import { replayGroup } from '../../../src/io/driver/replay-group.js';
-import { entry, source } from '../storage/records.js';
+import { EncryptedJournal } from '../../../src/entries/storage/encrypted.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { checkpoint } from '../../../src/io/driver/checkpoint.ts';
+import { replayGroup } from '../../../src/io/driver/replay-group.ts';
+import { entry, source } from '../storage/records.ts';
 
 async function replay(journal: MemoryJournal): Promise<string[]> {
   const seen: string[] = [];

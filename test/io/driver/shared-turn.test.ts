@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, it } from 'vitest';
-import { systemClock } from '../../../src/entries/core.js';
-import { scheduleTurn } from '../../../src/io/driver/shared-turn.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import { scheduleTurn } from '../../../src/io/driver/shared-turn.ts';
 
 it('`scheduleTurn` runs all due callbacks first, then their microtasks, then any callback that they scheduled', async () => {
   const order: string[] = [];

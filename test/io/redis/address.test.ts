@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseRedisAddress, withHashTag } from '../../../src/io/redis/address.js';
+import { parseRedisAddress, withHashTag } from '../../../src/io/redis/address.ts';
 
 describe('Redis address parsing', () => {
   it('applies credentials and database to the primary, and tries sentinels anonymously first', () => {

@@ -1,11 +1,11 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { redirectOf } from '../../../src/io/redis/cluster.js';
-import { withScopedSignal, Connection, Subscription } from '../../../src/io/redis/connection.js';
-import { redisError } from '../../../src/io/redis/errors.js';
-import { checkScriptOptions, ScriptClient } from '../../../src/io/redis/script-client.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { redirectOf } from '../../../src/io/redis/cluster.ts';
+import { withScopedSignal, Connection, Subscription } from '../../../src/io/redis/connection.ts';
+import { redisError } from '../../../src/io/redis/errors.ts';
+import { checkScriptOptions, ScriptClient } from '../../../src/io/redis/script-client.ts';
 
 /** A script client on a mock of the driver. */
 function open(url = 'redis://a:1', users: object = {}) {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ChannelRequests } from '../../../src/io/requests/request.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ChannelRequests } from '../../../src/io/requests/request.ts';
 
 it.each([
   ['its own cluster', 5, null, 'result'],

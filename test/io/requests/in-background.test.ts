@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { processHolds } from '../../../src/base/waiting/process-hold.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ChannelRequests } from '../../../src/io/requests/request.js';
+import { processHolds } from '../../../src/base/waiting/process-hold.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ChannelRequests } from '../../../src/io/requests/request.ts';
 
 it('foreground requests keep the process alive, and background requests do not', async () => {
   const network = new MemoryNetwork();

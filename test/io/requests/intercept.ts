@@ -1,4 +1,4 @@
-import type { DropReason, NodeId, Transport } from '../../../src/entries/core.js';
+import type { DropReason, NodeId, Transport } from '../../../src/entries/core.ts';
 
 /** Forwards the intercepted message. Returns the drop reason, or `null` if it was sent. */
 type Send = () => DropReason | null;

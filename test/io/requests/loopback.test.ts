@@ -1,16 +1,16 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import type { Channel, Transport } from '../../../src/entries/core.js';
-import { openRequests, RequestError, type RequestContext, type RequestsOptions } from '../../../src/entries/host.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { createTransport } from '../../../src/entries/transport/custom.js';
-import { openGossipTransport } from '../../../src/entries/transport/gossip.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { openUdpTransport } from '../../../src/entries/transport/udp.js';
-import { openPortTransport } from '../../../src/entries/transport/worker.js';
-import { withLoopback } from '../../../src/io/requests/loopback.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import type { Channel, Transport } from '../../../src/entries/core.ts';
+import { openRequests, RequestError, type RequestContext, type RequestsOptions } from '../../../src/entries/host.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { createTransport } from '../../../src/entries/transport/custom.ts';
+import { openGossipTransport } from '../../../src/entries/transport/gossip.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { openUdpTransport } from '../../../src/entries/transport/udp.ts';
+import { openPortTransport } from '../../../src/entries/transport/worker.ts';
+import { withLoopback } from '../../../src/io/requests/loopback.ts';
 
 const node = { id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } };
 const transports: Record<string, () => Transport | Promise<Transport>> = {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { TimeoutError } from '../../../src/entries/core.js';
-import { openCall, OpenCalls, type OpenCall } from '../../../src/entries/host.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { BusyLoopClock } from '../../base/core/busy-loop-clock.js';
-import { CountingClock } from '../driver/counting-clock.js';
+import { TimeoutError } from '../../../src/entries/core.ts';
+import { openCall, OpenCalls, type OpenCall } from '../../../src/entries/host.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { BusyLoopClock } from '../../base/core/busy-loop-clock.ts';
+import { CountingClock } from '../driver/counting-clock.ts';
 
 /** Numbered calls with a 100 ms timeout. Their results and errors are recorded in `ends`. */
 class Calls {

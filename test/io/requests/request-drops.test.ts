@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { Channel, ChannelListener, DropReason, NodeId } from '../../../src/entries/core.js';
-import { openRequests, RequestError, type RequestContext, type RequestHandler } from '../../../src/entries/host.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { BusyLoopClock } from '../../base/core/busy-loop-clock.js';
+import type { Channel, ChannelListener, DropReason, NodeId } from '../../../src/entries/core.ts';
+import { openRequests, RequestError, type RequestContext, type RequestHandler } from '../../../src/entries/host.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { BusyLoopClock } from '../../base/core/busy-loop-clock.ts';
 
 type Sent = { readonly type: string; readonly id: number; readonly run: number } & Readonly<Record<string, unknown>>;
 

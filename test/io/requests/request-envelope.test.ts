@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseEnvelope } from '../../../src/io/requests/request-envelope.js';
+import { parseEnvelope } from '../../../src/io/requests/request-envelope.ts';
 
 it('`parseEnvelope` drops a `traceparent` longer than 128 characters, but keeps the request', () => {
   const request = { type: 'request', run: 1, id: 2, body: 3 };

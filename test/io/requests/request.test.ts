@@ -1,13 +1,13 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { QuorateError, systemClock, type Transport } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { openRequests, RequestError, type Requests, type RequestsOptions } from '../../../src/io/requests/request.js';
-import type { RequestContext, RequestHandler } from '../../../src/io/requests/serve.js';
-import { CountingClock } from '../driver/counting-clock.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { QuorateError, systemClock, type Transport } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { openRequests, RequestError, type Requests, type RequestsOptions } from '../../../src/io/requests/request.ts';
+import type { RequestContext, RequestHandler } from '../../../src/io/requests/serve.ts';
+import { CountingClock } from '../driver/counting-clock.ts';
 
 interface Fixture {
   readonly clock: VirtualClock;

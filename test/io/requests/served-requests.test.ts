@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { ServedRequests } from '../../../src/io/requests/served-requests.js';
-import { budget, FIRST_SEED } from '../../support/budget.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { ServedRequests } from '../../../src/io/requests/served-requests.ts';
+import { budget, FIRST_SEED } from '../../support/budget.ts';
 
 it(`ServedRequests finds requests by requester, run and id, like a Map (seed ${FIRST_SEED})`, () => {
   const random = seededRandom(FIRST_SEED);

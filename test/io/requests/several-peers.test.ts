@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { openRequests, type RequestContext, type RequestsOptions } from '../../../src/entries/host.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { openRequests, type RequestContext, type RequestsOptions } from '../../../src/entries/host.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 
 const PEERS = ['a', 'b', 'c'];
 

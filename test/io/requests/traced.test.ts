@@ -8,10 +8,10 @@ import {
   type TracedProposal,
   type TracedRequest,
   type TracedService,
-} from '../../../src/entries/host.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
-import { currentTrace } from '../../../src/io/requests/traced.js';
+} from '../../../src/entries/host.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { StoreCluster } from '../../services/coordination/embedded/store-cluster.ts';
+import { currentTrace } from '../../../src/io/requests/traced.ts';
 
 const TRACEPARENT = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
 const cleanups: (() => unknown)[] = [];

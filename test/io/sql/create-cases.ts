@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { BranchFence, Outbox, TransactionTable, type Database } from '../../../src/entries/transaction.js';
-import type { DatabaseFixture } from '../../services/transaction/databases.js';
-import { intercept } from '../../services/transaction/intercept.js';
+import { BranchFence, Outbox, TransactionTable, type Database } from '../../../src/entries/transaction.ts';
+import type { DatabaseFixture } from '../../services/transaction/databases.ts';
+import { intercept } from '../../services/transaction/intercept.ts';
 
 export function creationCases(here: DatabaseFixture): void {
   const createAll = async (database: Database, prefix: string): Promise<void> => {

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { autocommitWrite } from '../../../src/io/sql/autocommit.js';
-import type { Query } from '../../../src/io/sql/query.js';
-import { afterCommit, statementsOf } from '../../../src/io/sql/statements.js';
-import { muteWarnings } from './statement-cases.js';
-import { fail, mockDatabase } from './mock-database.js';
+import { autocommitWrite } from '../../../src/io/sql/autocommit.ts';
+import type { Query } from '../../../src/io/sql/query.ts';
+import { afterCommit, statementsOf } from '../../../src/io/sql/statements.ts';
+import { muteWarnings } from './statement-cases.ts';
+import { fail, mockDatabase } from './mock-database.ts';
 
 const running =
   (...texts: string[]) =>

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { mysqlDatabase, postgresDatabase, sqliteDatabase, TransactionTable } from '../../../src/entries/transaction.js';
-import { autocommitWrite } from '../../../src/io/sql/autocommit.js';
-import { changedRows, rowsOf, withSnakeCaseColumns } from '../../../src/io/sql/query.js';
-import { afterCommit } from '../../../src/io/sql/statements.js';
-import { connectionReset } from '../../services/transaction/intercept.js';
+import { mysqlDatabase, postgresDatabase, sqliteDatabase, TransactionTable } from '../../../src/entries/transaction.ts';
+import { autocommitWrite } from '../../../src/io/sql/autocommit.ts';
+import { changedRows, rowsOf, withSnakeCaseColumns } from '../../../src/io/sql/query.ts';
+import { afterCommit } from '../../../src/io/sql/statements.ts';
+import { connectionReset } from '../../services/transaction/intercept.ts';
 
 /** Creates mock pg and mysql2 pools that log statements, and whether each connection was kept or closed. */
 function pools(answer: (text: string) => unknown) {

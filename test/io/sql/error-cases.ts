@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { classifySqlError, isPermanent, LOCKED_BY_BRANCH } from '../../../src/io/sql/errors.js';
-import type { DatabaseFixture } from '../../services/transaction/databases.js';
+import { classifySqlError, isPermanent, LOCKED_BY_BRANCH } from '../../../src/io/sql/errors.ts';
+import type { DatabaseFixture } from '../../services/transaction/databases.ts';
 
 export function errorCases(here: DatabaseFixture): void {
   it('classifies invalid statements as permanent, even if their values look like transient errors', async () => {

@@ -1,9 +1,9 @@
 import { createPool, type Pool } from 'mysql2/promise';
 import pg from 'pg';
 import { expect, it } from 'vitest';
-import { BranchFence, type Database, mysqlDatabase, postgresDatabase } from '../../../src/entries/transaction.js';
-import { isNonRetryable } from '../../../src/services/transaction/coordinator/errors.js';
-import { ALL_SERVERS, onDatabases } from '../../services/transaction/databases.js';
+import { BranchFence, type Database, mysqlDatabase, postgresDatabase } from '../../../src/entries/transaction.ts';
+import { isNonRetryable } from '../../../src/services/transaction/coordinator/errors.ts';
+import { ALL_SERVERS, onDatabases } from '../../services/transaction/databases.ts';
 
 onDatabases(ALL_SERVERS, 'permissions', (here) => {
   /** Runs `work` on a new pool, by default as a user with almost no permissions. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { BranchFence, Database } from '../../../src/entries/transaction.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { BranchFence, Database } from '../../../src/entries/transaction.ts';
 import {
   classifySqlError,
   fullReasonOf,
@@ -11,8 +11,8 @@ import {
   isRefusedLogin,
   LOCKED_BY_BRANCH,
   preparedFaultOf,
-} from '../../../src/io/sql/errors.js';
-import { statement } from '../../../src/io/sql/statement.js';
+} from '../../../src/io/sql/errors.ts';
+import { statement } from '../../../src/io/sql/statement.ts';
 
 const error = (fields: object, message = ''): Error => Object.assign(new Error(message), fields);
 

@@ -1,14 +1,14 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { sqlStore } from '../../../src/entries/coordination/sql.js';
-import { sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { sqlStreams } from '../../../src/entries/stream/sql.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { BranchFence, TransactionTable } from '../../../src/entries/transaction.js';
-import { PositionTable } from '../../../src/services/stream/groups/position-table.js';
-import { MessageTable } from '../../../src/services/transaction/messages/message-table.js';
-import { limitTable, SqlStore } from '../../../src/traffic/resilience/fleet/sql-store.js';
-import type { DatabaseFixture } from '../../services/transaction/databases.js';
-import { intercept } from '../../services/transaction/intercept.js';
+import { sqlStore } from '../../../src/entries/coordination/sql.ts';
+import { sqlJobs } from '../../../src/entries/jobs/sql.ts';
+import { sqlStreams } from '../../../src/entries/stream/sql.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { BranchFence, TransactionTable } from '../../../src/entries/transaction.ts';
+import { PositionTable } from '../../../src/services/stream/groups/position-table.ts';
+import { MessageTable } from '../../../src/services/transaction/messages/message-table.ts';
+import { limitTable, SqlStore } from '../../../src/traffic/resilience/fleet/sql-store.ts';
+import type { DatabaseFixture } from '../../services/transaction/databases.ts';
+import { intercept } from '../../services/transaction/intercept.ts';
 
 const OPERATION = { transaction: 't', branch: 'b', operation: 'run' };
 

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { TableAccess } from '../../../src/io/sql/table-access.js';
-import { mysqlDatabase } from '../../../src/io/sql/drivers.js';
-import { locate, qualifyTables } from '../../../src/io/sql/locate.js';
-import { registerPool } from '../../../src/io/sql/pools.js';
-import { readPostgresUrl } from '../../../src/io/sql/postgres-url.js';
-import { SqlSession } from '../../../src/io/sql/session.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { fail, mockDatabase } from './mock-database.js';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { TableAccess } from '../../../src/io/sql/table-access.ts';
+import { mysqlDatabase } from '../../../src/io/sql/drivers.ts';
+import { locate, qualifyTables } from '../../../src/io/sql/locate.ts';
+import { registerPool } from '../../../src/io/sql/pools.ts';
+import { readPostgresUrl } from '../../../src/io/sql/postgres-url.ts';
+import { SqlSession } from '../../../src/io/sql/session.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { fail, mockDatabase } from './mock-database.ts';
 
 it.each([
   [{}, 'own', false, 0],

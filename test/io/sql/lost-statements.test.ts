@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { Database } from '../../../src/entries/sql.js';
-import { LeasedConnection } from '../../../src/io/sql/leased-connection.js';
+import { Database } from '../../../src/entries/sql.ts';
+import { LeasedConnection } from '../../../src/io/sql/leased-connection.ts';
 
 /** Runs the statements on one connection, whose last statement fails with a driver's error. */
 function failLast(statements: readonly string[], code = 'ECONNRESET'): Promise<unknown> {

@@ -1,5 +1,5 @@
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Database, type SqlDialect } from '../../../src/io/sql/database.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Database, type SqlDialect } from '../../../src/io/sql/database.ts';
 
 /** Rejects with a driver-style error: a PostgreSQL SQLSTATE for a string, or a MySQL errno for a number. */
 export function fail(code: string | number): Promise<never> {

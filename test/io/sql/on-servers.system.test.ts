@@ -1,9 +1,9 @@
-import { onEachServer } from '../../services/transaction/databases.js';
-import { creationCases } from './create-cases.js';
-import { errorCases } from './error-cases.js';
-import { formatCases } from './format-cases.js';
-import { sessionCases } from './session-cases.js';
-import { statementCases } from './statement-cases.js';
+import { onEachServer } from '../../services/transaction/databases.ts';
+import { creationCases } from './create-cases.ts';
+import { errorCases } from './error-cases.ts';
+import { formatCases } from './format-cases.ts';
+import { sessionCases } from './session-cases.ts';
+import { statementCases } from './statement-cases.ts';
 
 onEachServer('creating tables', creationCases);
 onEachServer('invalid statements', errorCases);

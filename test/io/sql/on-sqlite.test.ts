@@ -1,8 +1,8 @@
-import { onSqlite } from '../../services/transaction/databases.js';
-import { creationCases } from './create-cases.js';
-import { errorCases } from './error-cases.js';
-import { formatCases } from './format-cases.js';
-import { statementCases } from './statement-cases.js';
+import { onSqlite } from '../../services/transaction/databases.ts';
+import { creationCases } from './create-cases.ts';
+import { errorCases } from './error-cases.ts';
+import { formatCases } from './format-cases.ts';
+import { statementCases } from './statement-cases.ts';
 
 onSqlite('creating tables', creationCases);
 onSqlite('table format versions', formatCases);

@@ -6,9 +6,9 @@ import {
   postgresDatabase,
   sqliteDatabase,
   templateQuery,
-} from '../../../src/entries/sql.js';
-import { rowsOf } from '../../../src/io/sql/query.js';
-import { mockDatabase } from './mock-database.js';
+} from '../../../src/entries/sql.ts';
+import { rowsOf } from '../../../src/io/sql/query.ts';
+import { mockDatabase } from './mock-database.ts';
 
 const over = expect.objectContaining({ code: 'transaction-over' }) as Error;
 

@@ -1,16 +1,16 @@
 import { EventEmitter } from 'node:events';
 import { expect, it } from 'vitest';
-import { TimeoutError } from '../../../src/base/core/errors.js';
-import { deferred, type Deferred } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Outbox } from '../../../src/entries/transaction.js';
-import { markAsMaintenance } from '../../../src/io/client/engine-calls.js';
-import { Database } from '../../../src/io/sql/database.js';
-import { postgresDatabase } from '../../../src/io/sql/drivers.js';
-import { killStatement } from '../../../src/io/sql/kill-statement.js';
-import { LeasedConnection } from '../../../src/io/sql/leased-connection.js';
-import { registerPool } from '../../../src/io/sql/pools.js';
-import { withSeparateShare, scopeToCall } from '../../../src/io/sql/pool-share.js';
+import { TimeoutError } from '../../../src/base/core/errors.ts';
+import { deferred, type Deferred } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Outbox } from '../../../src/entries/transaction.ts';
+import { markAsMaintenance } from '../../../src/io/client/engine-calls.ts';
+import { Database } from '../../../src/io/sql/database.ts';
+import { postgresDatabase } from '../../../src/io/sql/drivers.ts';
+import { killStatement } from '../../../src/io/sql/kill-statement.ts';
+import { LeasedConnection } from '../../../src/io/sql/leased-connection.ts';
+import { registerPool } from '../../../src/io/sql/pools.ts';
+import { withSeparateShare, scopeToCall } from '../../../src/io/sql/pool-share.ts';
 
 /** Creates a mock `pg` pool whose statements block until the test answers them. */
 function setUp(max: number) {

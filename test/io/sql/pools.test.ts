@@ -1,15 +1,15 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { mysqlDatabase, postgresDatabase } from '../../../src/io/sql/drivers.js';
-import { listenerOf } from '../../../src/io/sql/listen.js';
-import { connectionOf } from '../../../src/io/sql/orm-connection.js';
-import { muteWarnings } from './statement-cases.js';
-import { fail, mockDatabase } from './mock-database.js';
-import { borrowConnections } from '../../../src/io/sql/table-access.js';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { detectEscaper } from '../../../src/io/sql/old-drivers.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { knownPoolOf, poolOf, registerPool, sharedPool } from '../../../src/io/sql/pools.js';
+import { mysqlDatabase, postgresDatabase } from '../../../src/io/sql/drivers.ts';
+import { listenerOf } from '../../../src/io/sql/listen.ts';
+import { connectionOf } from '../../../src/io/sql/orm-connection.ts';
+import { muteWarnings } from './statement-cases.ts';
+import { fail, mockDatabase } from './mock-database.ts';
+import { borrowConnections } from '../../../src/io/sql/table-access.ts';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { detectEscaper } from '../../../src/io/sql/old-drivers.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { knownPoolOf, poolOf, registerPool, sharedPool } from '../../../src/io/sql/pools.ts';
 
 describe('pg pool', () => {
   it('adds one error listener to the pool, and one to a client while it is checked out', async () => {

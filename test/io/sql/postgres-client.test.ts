@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { checkServerOptions } from '../../../src/io/client/settings.js';
-import { PostgresClient, type Postgres } from '../../../src/io/sql/postgres-client.js';
-import { markPrepared } from '../../../src/io/sql/prepared.js';
+import { checkServerOptions } from '../../../src/io/client/settings.ts';
+import { PostgresClient, type Postgres } from '../../../src/io/sql/postgres-client.ts';
+import { markPrepared } from '../../../src/io/sql/prepared.ts';
 
 /** A client with one connection, on a mock of version 3 of `postgres`. */
 function open() {

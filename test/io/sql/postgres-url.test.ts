@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isForeignParameter } from '../../../src/io/sql/postgres-url.js';
+import { isForeignParameter } from '../../../src/io/sql/postgres-url.ts';
 
 it("`isForeignParameter` is true for other clients' URL parameters, but not for server, driver or security settings", () => {
   const foreign = ['keepalives_idle', 'sslsni', 'charset'];

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Postgres3Pool, type PooledClient } from '../../../src/io/sql/postgres3-pool.js';
+import { Postgres3Pool, type PooledClient } from '../../../src/io/sql/postgres3-pool.ts';
 
 const nextTurn = () => new Promise<void>((resolve) => setImmediate(resolve));
 

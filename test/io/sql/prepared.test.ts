@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { postgresDatabase } from '../../../src/io/sql/drivers.js';
-import { markPrepared, Preparer, queryPg, withoutPreparing } from '../../../src/io/sql/prepared.js';
+import { postgresDatabase } from '../../../src/io/sql/drivers.ts';
+import { markPrepared, Preparer, queryPg, withoutPreparing } from '../../../src/io/sql/prepared.ts';
 
 function open(traits: object = { connectionParameters: {} }) {
   const query = vi.fn(async (_statement: string | { name: string }, _values: unknown[]) => ({ rows: [] }));

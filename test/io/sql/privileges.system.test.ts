@@ -1,8 +1,8 @@
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
-import { sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { tablesOf } from '../../../src/io/sql/create.js';
+import { sqlJobs } from '../../../src/entries/jobs/sql.ts';
+import { tablesOf } from '../../../src/io/sql/create.ts';
 import {
   BranchFence,
   HeldBranches,
@@ -15,8 +15,8 @@ import {
   saga,
   TransactionTable,
   type Query,
-} from '../../../src/entries/transaction.js';
-import { onEachServer } from '../../services/transaction/databases.js';
+} from '../../../src/entries/transaction.ts';
+import { onEachServer } from '../../services/transaction/databases.ts';
 
 onEachServer('database privileges', (here) => {
   const isPostgres = here.dialect === 'postgres';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { isBehindPooler, killSession, mayBeConnected, mayBeRunning } from '../../../src/io/sql/kill-statement.js';
-import { statementsOf } from '../../../src/io/sql/statements.js';
-import type { DatabaseFixture } from '../../services/transaction/databases.js';
+import { isBehindPooler, killSession, mayBeConnected, mayBeRunning } from '../../../src/io/sql/kill-statement.ts';
+import { statementsOf } from '../../../src/io/sql/statements.ts';
+import type { DatabaseFixture } from '../../services/transaction/databases.ts';
 
 export function sessionCases(here: DatabaseFixture): void {
   it("finds a user's running statement, and kills it only if its session id and text match", async () => {

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { listenerOf } from '../../../src/io/sql/listen.js';
-import { SharedListener, type Listen } from '../../../src/io/sql/shared-listen.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { listenerOf } from '../../../src/io/sql/listen.ts';
+import { SharedListener, type Listen } from '../../../src/io/sql/shared-listen.ts';
 
 /** A mock pool of `pg`, and a function that listens on it as a separate part would. */
 function setUp() {

@@ -1,16 +1,16 @@
 import { EventEmitter } from 'node:events';
 import Sqlite from 'libsql';
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { openApp } from '../../../src/entries/app.js';
-import { postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.js';
-import { memoryStreams } from '../../../src/entries/stream.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Inbox } from '../../../src/entries/transaction.js';
-import { handlerTransaction } from '../../../src/io/sql/handler-share.js';
-import { scopeToCall } from '../../../src/io/sql/pool-share.js';
-import { Slots } from '../../../src/io/sql/slots.js';
-import { Traffic } from '../../stress/traffic/harness.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { openApp } from '../../../src/entries/app.ts';
+import { postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.ts';
+import { memoryStreams } from '../../../src/entries/stream.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Inbox } from '../../../src/entries/transaction.ts';
+import { handlerTransaction } from '../../../src/io/sql/handler-share.ts';
+import { scopeToCall } from '../../../src/io/sql/pool-share.ts';
+import { Slots } from '../../../src/io/sql/slots.ts';
+import { Traffic } from '../../stress/traffic/harness.ts';
 
 /** A database on a mock `pg` pool that never answers the statement `unanswered`. */
 function setUp(max: number, unanswered = 'UPDATE') {

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect, it } from 'vitest';
-import { Slots } from '../../../src/io/sql/slots.js';
+import { Slots } from '../../../src/io/sql/slots.ts';
 
 it('a waiting call rejects when its signal aborts, and takes no slot', async () => {
   const slots = new Slots(1);

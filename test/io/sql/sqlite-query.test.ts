@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { sqliteQuery } from '../../../src/io/sql/sqlite-query.js';
+import { sqliteQuery } from '../../../src/io/sql/sqlite-query.ts';
 
 const BUSY = Object.assign(new Error('locked'), { code: 'SQLITE_BUSY', rawCode: 5 });
 const READ_ONLY = Object.assign(new Error('read-only'), { code: 'SQLITE_READONLY', rawCode: 8 });

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { sqliteDatabaseOn } from '../../../src/io/sql/drivers.js';
-import { retryWhileBusy } from '../../../src/io/sql/sqlite-turns.js';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { sqliteDatabaseOn } from '../../../src/io/sql/drivers.ts';
+import { retryWhileBusy } from '../../../src/io/sql/sqlite-turns.ts';
 
 describe('a statement that finds the file locked', () => {
   const busy = Object.assign(new Error('database is locked'), { code: 'SQLITE_BUSY' });

@@ -1,7 +1,7 @@
 import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { HeldBranches, XaBranches, type Query } from '../../../src/entries/transaction.js';
-import type { DatabaseFixture } from '../../services/transaction/databases.js';
-import { Latch } from '../../services/transaction/latch.js';
+import { HeldBranches, XaBranches, type Query } from '../../../src/entries/transaction.ts';
+import type { DatabaseFixture } from '../../services/transaction/databases.ts';
+import { Latch } from '../../services/transaction/latch.ts';
 
 export const ignore = (): void => {};
 const insertNote = (query: Query, id: number) => query(`INSERT INTO notes VALUES (${id})`);

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { deferred, sleep } from '../../../src/base/waiting/index.js';
-import { Database, type SqlDialect } from '../../../src/io/sql/database.js';
-import { handlerTransaction } from '../../../src/io/sql/handler-share.js';
-import { registerPool, sharedPool } from '../../../src/io/sql/pools.js';
-import type { Query } from '../../../src/io/sql/query.js';
-import { Traffic } from '../../stress/traffic/harness.js';
+import { deferred, sleep } from '../../../src/base/waiting/index.ts';
+import { Database, type SqlDialect } from '../../../src/io/sql/database.ts';
+import { handlerTransaction } from '../../../src/io/sql/handler-share.ts';
+import { registerPool, sharedPool } from '../../../src/io/sql/pools.ts';
+import type { Query } from '../../../src/io/sql/query.ts';
+import { Traffic } from '../../stress/traffic/harness.ts';
 
 const LOST = 'database-unavailable';
 const SERVER = { id: 7, isRunning: false, isConnected: false, hasPooler: false, isDown: false };

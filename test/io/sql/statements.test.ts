@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { Database, type Query } from '../../../src/entries/transaction.js';
-import { transactionControlOf, mayEndTransaction } from '../../../src/io/sql/transaction-state.js';
-import { connectionReset } from '../../services/transaction/intercept.js';
-import { ignore, muteWarnings } from './statement-cases.js';
-import { NOW_MICROS_SQL } from '../../../src/io/sql/time.js';
-import { NOW } from '../../../src/services/transaction/store/bulk-writes.js';
+import { Database, type Query } from '../../../src/entries/transaction.ts';
+import { transactionControlOf, mayEndTransaction } from '../../../src/io/sql/transaction-state.ts';
+import { connectionReset } from '../../services/transaction/intercept.ts';
+import { ignore, muteWarnings } from './statement-cases.ts';
+import { NOW_MICROS_SQL } from '../../../src/io/sql/time.ts';
+import { NOW } from '../../../src/services/transaction/store/bulk-writes.ts';
 
 it('`Database` warns and does not retry when a callback ends its own transaction', async () => {
   const warnings = muteWarnings();

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { TableAccess } from '../../../src/io/sql/table-access.js';
-import { Database, type SqlDialect } from '../../../src/io/sql/database.js';
-import type { DriverQuery } from '../../../src/io/sql/query.js';
-import { statement } from '../../../src/io/sql/statement.js';
-import { fail, mockDatabase } from './mock-database.js';
-import { inAppSchema } from '../../../src/io/sql/table.js';
+import { TableAccess } from '../../../src/io/sql/table-access.ts';
+import { Database, type SqlDialect } from '../../../src/io/sql/database.ts';
+import type { DriverQuery } from '../../../src/io/sql/query.ts';
+import { statement } from '../../../src/io/sql/statement.ts';
+import { fail, mockDatabase } from './mock-database.ts';
+import { inAppSchema } from '../../../src/io/sql/table.ts';
 
 const LIMITS = { bytes: 16 * 1024 ** 2, most: 2 ** 31 - 1 };
 const tables = {

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { createMissing, hasTable } from '../../../src/io/sql/create.js';
-import { createTableSql, exactTextTypes } from '../../../src/io/sql/schema.js';
-import { SqlSession } from '../../../src/io/sql/session.js';
-import { SqlTable } from '../../../src/io/sql/table.js';
-import { sql } from '../../../src/io/sql/template.js';
-import { fail, mockDatabase } from './mock-database.js';
-import { catchWarnings } from '../../support/warnings.js';
+import { createMissing, hasTable } from '../../../src/io/sql/create.ts';
+import { createTableSql, exactTextTypes } from '../../../src/io/sql/schema.ts';
+import { SqlSession } from '../../../src/io/sql/session.ts';
+import { SqlTable } from '../../../src/io/sql/table.ts';
+import { sql } from '../../../src/io/sql/template.ts';
+import { fail, mockDatabase } from './mock-database.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 const schema = createTableSql('postgres', 's.a', {
   columns: 'x, y',

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { toBatches, joinSql, sql, textOf } from '../../../src/io/sql/template.js';
+import { toBatches, joinSql, sql, textOf } from '../../../src/io/sql/template.ts';
 
 it.each([
   ['postgres', 'SET 1 -(-2), $1 OR $2, NULL,$3', ["it's", 'é\n', '$1']],

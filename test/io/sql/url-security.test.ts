@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { drivers } from '../../../src/services/app/node/databases.js';
-import { CLI_POOL_SETTINGS } from '../../../src/tools/cli/transactions/load.js';
+import { drivers } from '../../../src/services/app/node/databases.ts';
+import { CLI_POOL_SETTINGS } from '../../../src/tools/cli/transactions/load.ts';
 
 /** Opens a pool that never connects, so any file serves as a certificate. */
 async function warningOf(driver: string, query: string): Promise<string | undefined> {

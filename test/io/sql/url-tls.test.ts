@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, expect, it, vi } from 'vitest';
-import { securityWarningOf, warnOfSecurity, withoutVerificationFlags } from '../../../src/io/sql/url-security.js';
-import { readUrlTls, tlsRemedyFor } from '../../../src/io/sql/url-tls.js';
+import { securityWarningOf, warnOfSecurity, withoutVerificationFlags } from '../../../src/io/sql/url-security.ts';
+import { readUrlTls, tlsRemedyFor } from '../../../src/io/sql/url-tls.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-url-tls-'));
 for (const name of 'ABC') writeFileSync(join(folder, name), name);

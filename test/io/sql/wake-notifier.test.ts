@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { Database } from '../../../src/entries/sql.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import type { Listen } from '../../../src/io/sql/listen.js';
-import { WakeNotifier } from '../../../src/io/sql/wake-notifier.js';
+import { Database } from '../../../src/entries/sql.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import type { Listen } from '../../../src/io/sql/listen.ts';
+import { WakeNotifier } from '../../../src/io/sql/wake-notifier.ts';
 
 /** Creates a sending and a receiving `WakeNotifier` on a mock of PostgreSQL's LISTEN/NOTIFY. */
 function setUp() {

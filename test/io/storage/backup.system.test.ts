@@ -1,7 +1,7 @@
 import { cp, mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
 import {
   backupFileJournal,
   inspectFileJournal,
@@ -10,23 +10,23 @@ import {
   type FileJournal,
   type FileLayer,
   type JournalError,
-} from '../../../src/entries/storage/file.js';
+} from '../../../src/entries/storage/file.ts';
 import {
   backUp,
   copyAttachedFiles,
   copyJournal,
   collectBackupSource,
   writeBackup,
-} from '../../../src/io/storage/file/backup.js';
-import { freeze, type DirectoryAccess } from '../../../src/io/storage/file/frozen-files.js';
-import { load, withFrozenJournal } from '../../../src/io/storage/file/inspect.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { replay } from '../../../src/io/storage/file/replay.js';
-import { systemError } from './faulty-layer.js';
-import { budget, seedsFor } from '../../support/budget.js';
-import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, loose, replayed, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.js';
+} from '../../../src/io/storage/file/backup.ts';
+import { freeze, type DirectoryAccess } from '../../../src/io/storage/file/frozen-files.ts';
+import { load, withFrozenJournal } from '../../../src/io/storage/file/inspect.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { replay } from '../../../src/io/storage/file/replay.ts';
+import { systemError } from './faulty-layer.ts';
+import { budget, seedsFor } from '../../support/budget.ts';
+import { ForgetfulFileLayer } from './forgetful-file-layer.ts';
+import { entry, loose, replayed, source } from './records.ts';
+import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.ts';
 
 const options = (directory: string) => journalOptions(directory, { segmentBytes: 4096 });
 

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { collectBackupSource, writeBackup } from '../../../src/io/storage/file/backup.js';
-import { buildReport, withFrozenJournal } from '../../../src/io/storage/file/inspect.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { source } from './records.js';
-import { openForTest, temporaryDirectory } from './temporary-journal.js';
+import { collectBackupSource, writeBackup } from '../../../src/io/storage/file/backup.ts';
+import { buildReport, withFrozenJournal } from '../../../src/io/storage/file/inspect.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { source } from './records.ts';
+import { openForTest, temporaryDirectory } from './temporary-journal.ts';
 
 it('a backup succeeds when the source lists its groups in another order than the target', async () => {
   const journal = await openForTest(await temporaryDirectory());

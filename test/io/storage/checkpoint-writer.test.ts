@@ -1,12 +1,12 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { CheckpointDataWriter } from '../../../src/io/storage/file/checkpoint-file.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { faultyLayer, systemError } from './faulty-layer.js';
-import { entry, replayed, source } from './records.js';
-import { openForTest, temporaryDirectory } from './temporary-journal.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { CheckpointDataWriter } from '../../../src/io/storage/file/checkpoint-file.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { faultyLayer, systemError } from './faulty-layer.ts';
+import { entry, replayed, source } from './records.ts';
+import { openForTest, temporaryDirectory } from './temporary-journal.ts';
 
 it.each(['open', 'write', 'sync'])('a journal stays usable if a checkpoint finds no space to %s', async (step) => {
   const faults: Record<string, () => Promise<void>> = {};

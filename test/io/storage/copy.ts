@@ -1,5 +1,5 @@
-import type { Journal } from '../../../src/entries/core.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import type { Journal } from '../../../src/entries/core.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 
 /** Copies a journal's contents into memory, as a stand-in for a backup. */
 export async function copyOf(journal: Journal): Promise<MemoryJournal> {

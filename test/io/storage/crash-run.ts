@@ -1,8 +1,8 @@
-import { isQuorateError } from '../../../src/base/core/errors.js';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { openFileJournal, type FileJournal, type SyncPurpose } from '../../../src/entries/storage/file.js';
-import { ForgetfulFileLayer, type Fault } from './forgetful-file-layer.js';
-import { contentsOf, describeData, describeRecord, History, type HistoryCheckpoint } from './history.js';
+import { isQuorateError } from '../../../src/base/core/errors.ts';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { openFileJournal, type FileJournal, type SyncPurpose } from '../../../src/entries/storage/file.ts';
+import { ForgetfulFileLayer, type Fault } from './forgetful-file-layer.ts';
+import { contentsOf, describeData, describeRecord, History, type HistoryCheckpoint } from './history.ts';
 
 const GROUPS = ['a', 'b', 'c'];
 const DIRECTORY = '/journal';

@@ -2,11 +2,11 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import type { Journal, JournalRecord } from '../../../src/base/core/journal.js';
-import { decryptReplay, EncryptedJournal, keyId, readKeyFile } from '../../../src/entries/storage/encrypted.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { entry, loose, replayed, source } from './records.js';
-import { temporaryDirectory } from './temporary-journal.js';
+import type { Journal, JournalRecord } from '../../../src/base/core/journal.ts';
+import { decryptReplay, EncryptedJournal, keyId, readKeyFile } from '../../../src/entries/storage/encrypted.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { entry, loose, replayed, source } from './records.ts';
+import { temporaryDirectory } from './temporary-journal.ts';
 
 const OLD = new Uint8Array(32).fill(1);
 const NEW = new Uint8Array(32).fill(2);

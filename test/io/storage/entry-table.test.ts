@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { EntryTable } from '../../../src/io/storage/file/entry-table.js';
-import { seedsFor } from '../../support/budget.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { EntryTable } from '../../../src/io/storage/file/entry-table.ts';
+import { seedsFor } from '../../support/budget.ts';
 
 interface Entry {
   readonly index: number;

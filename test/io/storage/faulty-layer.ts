@@ -1,5 +1,5 @@
-import type { FileLayer, OpenFile } from '../../../src/entries/storage/file.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
+import type { FileLayer, OpenFile } from '../../../src/entries/storage/file.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
 
 /** Hooks that intercept file operations. Operations without a hook pass through. */
 export interface Faults {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { SyncPurpose } from '../../../src/entries/storage/file.js';
-import { budget, seedsFor } from '../../support/budget.js';
-import { crashRun } from './crash-run.js';
+import type { SyncPurpose } from '../../../src/entries/storage/file.ts';
+import { budget, seedsFor } from '../../support/budget.ts';
+import { crashRun } from './crash-run.ts';
 
 /** Every sync purpose. The type causes a compile error until a new purpose is listed here, and thus tested. */
 const PURPOSES: Readonly<Record<SyncPurpose, true>> = {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { isQuorateError } from '../../../src/base/core/errors.js';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { JournalError } from '../../../src/entries/storage/file.js';
-import { encodeFrame } from '../../../src/io/storage/file/record-format.js';
-import { budget } from '../../support/budget.js';
-import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, loose, replayed, source } from './records.js';
-import { markAsCrashed, journalOptions, withJournal } from './temporary-journal.js';
+import { isQuorateError } from '../../../src/base/core/errors.ts';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { JournalError } from '../../../src/entries/storage/file.ts';
+import { encodeFrame } from '../../../src/io/storage/file/record-format.ts';
+import { budget } from '../../support/budget.ts';
+import { ForgetfulFileLayer } from './forgetful-file-layer.ts';
+import { entry, loose, replayed, source } from './records.ts';
+import { markAsCrashed, journalOptions, withJournal } from './temporary-journal.ts';
 
 const SEGMENT = '/journal/segment-0000000000000000';
 const HEADER_BYTES = 28;

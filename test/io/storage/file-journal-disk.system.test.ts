@@ -7,12 +7,12 @@ import {
   type FileJournal,
   type FileJournalOptions,
   type JournalError,
-} from '../../../src/entries/storage/file.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { faultyLayer, systemError, type Faults } from './faulty-layer.js';
-import { entry, replayed } from './records.js';
-import { journalOptions, temporaryDirectory, withJournal } from './temporary-journal.js';
+} from '../../../src/entries/storage/file.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { faultyLayer, systemError, type Faults } from './faulty-layer.ts';
+import { entry, replayed } from './records.ts';
+import { journalOptions, temporaryDirectory, withJournal } from './temporary-journal.ts';
 
 const ERROR_CASES = [
   { system: 'ENOSPC', code: 'journal-full', remedy: 'make room' },

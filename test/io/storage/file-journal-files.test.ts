@@ -1,12 +1,12 @@
 import { readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { CountingClock } from '../driver/counting-clock.js';
-import { faultyLayer, trackingLayer, systemError } from './faulty-layer.js';
-import { entry, gatedSource, replayed, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory } from './temporary-journal.js';
+import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { CountingClock } from '../driver/counting-clock.ts';
+import { faultyLayer, trackingLayer, systemError } from './faulty-layer.ts';
+import { entry, gatedSource, replayed, source } from './records.ts';
+import { journalOptions, openForTest, temporaryDirectory } from './temporary-journal.ts';
 
 const OPTIONS = { keepFrom: Infinity, carry: [] };
 

@@ -1,11 +1,11 @@
 import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { plant, removeMutant, type Mutant } from '../../support/mutants.js';
-import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, loose, replayed, source } from './records.js';
-import { markAsCrashed, journalOptions, withJournal } from './temporary-journal.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { plant, removeMutant, type Mutant } from '../../support/mutants.ts';
+import { ForgetfulFileLayer } from './forgetful-file-layer.ts';
+import { entry, loose, replayed, source } from './records.ts';
+import { markAsCrashed, journalOptions, withJournal } from './temporary-journal.ts';
 
 const SEGMENT = 'segment-0000000000000000';
 const CHECKPOINT = 'checkpoint-0000000001-g';

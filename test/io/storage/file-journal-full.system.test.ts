@@ -5,10 +5,10 @@ import {
   type FileJournal,
   type FileJournalOptions,
   type JournalError,
-} from '../../../src/entries/storage/file.js';
-import { entry, replayed, source } from './records.js';
-import { SMALL_DISK, smallDisk } from './small-disk.js';
-import { journalOptions, withJournal } from './temporary-journal.js';
+} from '../../../src/entries/storage/file.ts';
+import { entry, replayed, source } from './records.ts';
+import { SMALL_DISK, smallDisk } from './small-disk.ts';
+import { journalOptions, withJournal } from './temporary-journal.ts';
 
 const data = (index: number): string => `${index} `.repeat(2000);
 const entries = (count: number): string[] => Array.from({ length: count }, (_, i) => `g${i + 1}:${data(i + 1)}`);

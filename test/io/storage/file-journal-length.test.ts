@@ -1,12 +1,12 @@
 import { open, readdir, rename, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { backupFileJournal, inspectFileJournal, openFileJournal } from '../../../src/entries/storage/file.js';
-import { freeze } from '../../../src/io/storage/file/frozen-files.js';
-import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, replayed, source } from './records.js';
-import { markAsCrashed, journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { backupFileJournal, inspectFileJournal, openFileJournal } from '../../../src/entries/storage/file.ts';
+import { freeze } from '../../../src/io/storage/file/frozen-files.ts';
+import { ForgetfulFileLayer } from './forgetful-file-layer.ts';
+import { entry, replayed, source } from './records.ts';
+import { markAsCrashed, journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.ts';
 
 const SEGMENT = 'segment-0000000000000000';
 const FIRST = `/journal/${SEGMENT}`;

@@ -1,13 +1,13 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { openFileJournal, type FileJournal, type JournalError } from '../../../src/entries/storage/file.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { faultyLayer } from './faulty-layer.js';
-import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, gatedSource, loose, replayed, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { openFileJournal, type FileJournal, type JournalError } from '../../../src/entries/storage/file.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { faultyLayer } from './faulty-layer.ts';
+import { ForgetfulFileLayer } from './forgetful-file-layer.ts';
+import { entry, gatedSource, loose, replayed, source } from './records.ts';
+import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.ts';
 
 const FRAME_BYTES = 29 + 1;
 

@@ -4,14 +4,14 @@ import { chmod, chown, cp, mkdir, readdir, readFile, rm, stat, symlink, writeFil
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { InvalidOptionError, isQuorateError } from '../../../src/base/core/errors.js';
-import { openFileJournal, type FileJournalOptions, type FileLayer } from '../../../src/entries/storage/file.js';
-import { listenFailure } from '../../../src/io/storage/file/lock.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { budget } from '../../support/budget.js';
-import { trackingLayer } from './faulty-layer.js';
-import { entry, loose, replayed, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.js';
+import { InvalidOptionError, isQuorateError } from '../../../src/base/core/errors.ts';
+import { openFileJournal, type FileJournalOptions, type FileLayer } from '../../../src/entries/storage/file.ts';
+import { listenFailure } from '../../../src/io/storage/file/lock.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { budget } from '../../support/budget.ts';
+import { trackingLayer } from './faulty-layer.ts';
+import { entry, loose, replayed, source } from './records.ts';
+import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.ts';
 
 /** The uid of the unprivileged user `nobody`. */
 const NOBODY = 65534;

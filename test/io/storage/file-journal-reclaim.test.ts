@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { EncryptedJournal } from '../../../src/entries/storage/encrypted.js';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, gatedSource, loose, replayed, source } from './records.js';
-import { journalOptions, openForTest, withJournal } from './temporary-journal.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { EncryptedJournal } from '../../../src/entries/storage/encrypted.ts';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { ForgetfulFileLayer } from './forgetful-file-layer.ts';
+import { entry, gatedSource, loose, replayed, source } from './records.ts';
+import { journalOptions, openForTest, withJournal } from './temporary-journal.ts';
 
 it.each([
   ['a vote', 0, 'first'],

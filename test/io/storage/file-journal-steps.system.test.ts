@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { isQuorateError } from '../../../src/base/core/errors.js';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.js';
-import { seedsFor } from '../../support/budget.js';
-import { ForgetfulFileLayer, type Fault } from './forgetful-file-layer.js';
-import { contentsOf, describeData, History } from './history.js';
-import { entry, loose, source } from './records.js';
-import { journalOptions } from './temporary-journal.js';
+import { isQuorateError } from '../../../src/base/core/errors.ts';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { ForgetfulFileLayer, type Fault } from './forgetful-file-layer.ts';
+import { contentsOf, describeData, History } from './history.ts';
+import { entry, loose, source } from './records.ts';
+import { journalOptions } from './temporary-journal.ts';
 
 const SEEDS = seedsFor(2, 12);
 const GROUPS = ['busy', 'idle'];

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, replayed } from './records.js';
-import { journalOptions, withJournal } from './temporary-journal.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { ForgetfulFileLayer } from './forgetful-file-layer.ts';
+import { entry, replayed } from './records.ts';
+import { journalOptions, withJournal } from './temporary-journal.ts';
 
 const FIRST = '/journal/segment-0000000000000000';
 const HEADER_BYTES = 28;

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { copyJournal } from '../../../src/io/storage/file/backup.js';
-import { JournalState } from '../../../src/io/storage/file/store.js';
+import { copyJournal } from '../../../src/io/storage/file/backup.ts';
+import { JournalState } from '../../../src/io/storage/file/store.ts';
 
 const emptyStore = () => new JournalState({} as never, 'journal', {} as never);
 

@@ -5,7 +5,7 @@ import {
   type OpenFile,
   type OpenMode,
   type SyncPurpose,
-} from '../../../src/entries/storage/file.js';
+} from '../../../src/entries/storage/file.ts';
 
 const SECTOR = 512;
 const PAGE = 4096;

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { faultyLayer, trackingLayer } from './faulty-layer.js';
-import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, loose, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory } from './temporary-journal.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { faultyLayer, trackingLayer } from './faulty-layer.ts';
+import { ForgetfulFileLayer } from './forgetful-file-layer.ts';
+import { entry, loose, source } from './records.ts';
+import { journalOptions, openForTest, temporaryDirectory } from './temporary-journal.ts';
 
 describe('the replay of one group from a file journal', () => {
   it.each([1, 100])(

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { transformSync } from 'esbuild';
 import { describe, expect, it, vi } from 'vitest';
-import type { Journal } from '../../../src/base/core/journal.js';
-import { MemoryNetwork } from '../../../src/io/transport/memory.js';
-import { RaftNode } from '../../../src/replication/raft/node.js';
-import { entries, entry, replayAll, chunksOf } from '../../../src/tools/testing/conformance/journal-fixture.js';
-import { journalCases } from '../../../src/tools/testing/conformance/journal.js';
-import { counter } from '../../tooling/counter.js';
+import type { Journal } from '../../../src/base/core/journal.ts';
+import { MemoryNetwork } from '../../../src/io/transport/memory.ts';
+import { RaftNode } from '../../../src/replication/raft/node.ts';
+import { entries, entry, replayAll, chunksOf } from '../../../src/tools/testing/conformance/journal-fixture.ts';
+import { journalCases } from '../../../src/tools/testing/conformance/journal.ts';
+import { counter } from '../../tooling/counter.ts';
 
 type Pair = [string, Uint8Array];
 

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import type { Journal, JournalRecord, ReplayItem } from '../../../src/base/core/journal.js';
+import type { Journal, JournalRecord, ReplayItem } from '../../../src/base/core/journal.ts';
 
 /** The arguments of a checkpoint call. */
 export interface HistoryCheckpoint {

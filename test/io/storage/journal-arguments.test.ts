@@ -1,18 +1,18 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import type { Journal, ReplayItem } from '../../../src/base/core/journal.js';
-import { seededRandom } from '../../../src/base/core/random.js';
+import type { Journal, ReplayItem } from '../../../src/base/core/journal.ts';
+import { seededRandom } from '../../../src/base/core/random.ts';
 import {
   backupFileJournal,
   inspectFileJournal,
   openFileJournal,
   openJournalBackup,
-} from '../../../src/entries/storage/file.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, replayed, source } from './records.js';
-import { journalOptions } from './temporary-journal.js';
+} from '../../../src/entries/storage/file.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { ForgetfulFileLayer } from './forgetful-file-layer.ts';
+import { entry, replayed, source } from './records.ts';
+import { journalOptions } from './temporary-journal.ts';
 
 const KEEP = { keepFrom: 1, carry: [] };
 const text = (data: string): Buffer => Buffer.from(data);

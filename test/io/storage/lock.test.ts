@@ -3,10 +3,10 @@ import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { lockByHandle } from '../../../src/io/storage/file/windows.js';
-import { pretendPlatform } from '../../support/platforms.js';
-import { systemError } from './faulty-layer.js';
-import { openForTest, temporaryDirectory } from './temporary-journal.js';
+import { lockByHandle } from '../../../src/io/storage/file/windows.ts';
+import { pretendPlatform } from '../../support/platforms.ts';
+import { systemError } from './faulty-layer.ts';
+import { openForTest, temporaryDirectory } from './temporary-journal.ts';
 
 it('a directory with a long path that is locked on macOS rejects a second open, from macOS or the host platform', async () => {
   const directory = join(await temporaryDirectory(), 'x'.repeat(150));

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { entry, replayed, source } from './records.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { entry, replayed, source } from './records.ts';
 
 describe('a memory journal without a store', () => {
   it('starts empty each time', async () => {

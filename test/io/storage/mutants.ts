@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 /** Past and plausible journal bugs. Each must be caught by its suite. */
 export const storageMutants: readonly Mutant[] = [

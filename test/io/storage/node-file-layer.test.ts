@@ -11,8 +11,8 @@ import {
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { temporaryDirectory } from './temporary-journal.js';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { temporaryDirectory } from './temporary-journal.ts';
 
 /** Reads from `/proc` the flags with which this process opened a file. */
 function flagsOf(path: string): number {

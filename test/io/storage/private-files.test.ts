@@ -1,9 +1,9 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { backupFileJournal, backUpRegularly } from '../../../src/entries/storage/file.js';
-import { entry, source } from './records.js';
-import { journalOptions, nonPrivateFilesIn, temporaryDirectory, withJournal } from './temporary-journal.js';
+import { backupFileJournal, backUpRegularly } from '../../../src/entries/storage/file.ts';
+import { entry, source } from './records.ts';
+import { journalOptions, nonPrivateFilesIn, temporaryDirectory, withJournal } from './temporary-journal.ts';
 
 function fill(directory: string): Promise<void> {
   return withJournal(journalOptions(directory, { segmentBytes: 4096 }), async (journal) => {

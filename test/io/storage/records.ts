@@ -1,4 +1,4 @@
-import type { Journal, JournalRecord, ReplayItem } from '../../../src/base/core/journal.js';
+import type { Journal, JournalRecord, ReplayItem } from '../../../src/base/core/journal.ts';
 
 /** Creates a log entry. Its data defaults to the group name and index. */
 export function entry(group: string, index: number, data = `${group}${index}`): JournalRecord {

@@ -2,11 +2,11 @@ import fs, { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { basename, join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { processHolds } from '../../../src/base/waiting/process-hold.js';
-import { backUpRegularly, inspectFileJournal, type RegularBackupsOptions } from '../../../src/entries/storage/file.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { entry } from './records.js';
-import { openForTest, temporaryDirectory } from './temporary-journal.js';
+import { processHolds } from '../../../src/base/waiting/process-hold.ts';
+import { backUpRegularly, inspectFileJournal, type RegularBackupsOptions } from '../../../src/entries/storage/file.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { entry } from './records.ts';
+import { openForTest, temporaryDirectory } from './temporary-journal.ts';
 
 const HOUR = 3_600_000;
 const START = Date.parse('2026-01-01T00:00:00Z');

@@ -1,15 +1,15 @@
 import { copyFile, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { seededRandom, type Journal } from '../../../src/entries/core.js';
-import { EncryptedJournal, readKeyFile } from '../../../src/entries/storage/encrypted.js';
-import { backupFileJournal, openFileJournal, openJournalBackup } from '../../../src/entries/storage/file.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { FIRST_SEED } from '../../support/budget.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { entry, loose, replayed, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.js';
+import { seededRandom, type Journal } from '../../../src/entries/core.ts';
+import { EncryptedJournal, readKeyFile } from '../../../src/entries/storage/encrypted.ts';
+import { backupFileJournal, openFileJournal, openJournalBackup } from '../../../src/entries/storage/file.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { FIRST_SEED } from '../../support/budget.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { entry, loose, replayed, source } from './records.ts';
+import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.ts';
 
 const keys = [new Uint8Array(32).fill(1)];
 const keepAll = { keepFrom: 1, carry: [] };

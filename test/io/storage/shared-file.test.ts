@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { readFully } from '../../../src/io/storage/file/node-file-layer.js';
-import { retainAll, SharedFile } from '../../../src/io/storage/file/shared-file.js';
+import { readFully } from '../../../src/io/storage/file/node-file-layer.ts';
+import { retainAll, SharedFile } from '../../../src/io/storage/file/shared-file.ts';
 
 it('a `SharedFile` is closed when its last reader releases it', async () => {
   const close = vi.fn();

@@ -4,10 +4,10 @@ import { rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { FileLayer } from '../../../src/entries/storage/file.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { faultyLayer } from './faulty-layer.js';
-import { temporaryDirectory } from './temporary-journal.js';
+import type { FileLayer } from '../../../src/entries/storage/file.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { faultyLayer } from './faulty-layer.ts';
+import { temporaryDirectory } from './temporary-journal.ts';
 
 const DISK_BYTES = 1024 * 1024;
 /** The space that a test can release with `free`. */

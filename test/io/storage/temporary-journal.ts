@@ -2,9 +2,9 @@ import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { openFileJournal, type FileJournal, type FileJournalOptions } from '../../../src/entries/storage/file.js';
-import type { FileLayer } from '../../../src/io/storage/file/file-layer.js';
-import { readMetadata, writeMetadata } from '../../../src/io/storage/file/metadata.js';
+import { openFileJournal, type FileJournal, type FileJournalOptions } from '../../../src/entries/storage/file.ts';
+import type { FileLayer } from '../../../src/io/storage/file/file-layer.ts';
+import { readMetadata, writeMetadata } from '../../../src/io/storage/file/metadata.ts';
 
 /** A directory that is removed when the test ends. */
 export async function temporaryDirectory(): Promise<string> {

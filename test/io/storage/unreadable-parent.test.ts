@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { backUp } from '../../../src/io/storage/file/backup.js';
-import type { FileLayer } from '../../../src/io/storage/file/file-layer.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { systemError } from './faulty-layer.js';
-import { entry } from './records.js';
-import { openForTest, temporaryDirectory } from './temporary-journal.js';
+import { backUp } from '../../../src/io/storage/file/backup.ts';
+import type { FileLayer } from '../../../src/io/storage/file/file-layer.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { systemError } from './faulty-layer.ts';
+import { entry } from './records.ts';
+import { openForTest, temporaryDirectory } from './temporary-journal.ts';
 
 function failingToSync(directory: string, code: string): FileLayer {
   return {

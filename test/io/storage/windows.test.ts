@@ -2,14 +2,14 @@ import fs, { readdir, writeFile, type FileHandle } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { FileInUseError, type FileLayer } from '../../../src/io/storage/file/file-layer.js';
-import { freeze } from '../../../src/io/storage/file/frozen-files.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { adaptToWindows, lockByHandle } from '../../../src/io/storage/file/windows.js';
-import { pretendPlatform } from '../../support/platforms.js';
-import { faultyLayer, systemError, trackingLayer } from './faulty-layer.js';
-import { entry, replayed, source } from './records.js';
-import { openForTest, temporaryDirectory } from './temporary-journal.js';
+import { FileInUseError, type FileLayer } from '../../../src/io/storage/file/file-layer.ts';
+import { freeze } from '../../../src/io/storage/file/frozen-files.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { adaptToWindows, lockByHandle } from '../../../src/io/storage/file/windows.ts';
+import { pretendPlatform } from '../../support/platforms.ts';
+import { faultyLayer, systemError, trackingLayer } from './faulty-layer.ts';
+import { entry, replayed, source } from './records.ts';
+import { openForTest, temporaryDirectory } from './temporary-journal.ts';
 
 const REPLACED_FILES = ['journal.json', 'segment-0000000000000000'];
 

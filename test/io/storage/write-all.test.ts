@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { writeAll, type WriteSome } from '../../../src/io/storage/file/write-all.js';
-import { systemError } from './faulty-layer.js';
+import { writeAll, type WriteSome } from '../../../src/io/storage/file/write-all.ts';
+import { systemError } from './faulty-layer.ts';
 
 /** A mock file whose nth write accepts at most `portions[n]` bytes. Further writes fail with ENOSPC. */
 function slowFile(...portions: readonly number[]): { write: WriteSome; content: Buffer } {

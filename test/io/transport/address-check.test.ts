@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { AddressCheck } from '../../../src/io/transport/custom/address-check.js';
+import { AddressCheck } from '../../../src/io/transport/custom/address-check.ts';
 
 function setUp() {
   const probes = { stored: [] as Uint8Array[], fallback: [] as Uint8Array[] };

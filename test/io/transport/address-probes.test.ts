@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { createTransport } from '../../../src/entries/transport/custom.js';
-import { ECHO_CHANNEL, PROBE_CHANNEL } from '../../../src/io/transport/custom/address-check.js';
-import { encodePacket, parsePacket, type Packet } from '../../../src/io/transport/custom/packet.js';
+import { createTransport } from '../../../src/entries/transport/custom.ts';
+import { ECHO_CHANNEL, PROBE_CHANNEL } from '../../../src/io/transport/custom/address-check.ts';
+import { encodePacket, parsePacket, type Packet } from '../../../src/io/transport/custom/packet.ts';
 
 /** A node that has stored the address `old` for `b`, and whose send queue holds two probes. */
 function setup(result: () => unknown = () => {}) {

@@ -1,13 +1,13 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
-import { budget, FIRST_SEED } from '../../support/budget.js';
-import { Relay } from '../../support/relay.js';
-import { spinUntil } from '../../support/until.js';
-import { Authority } from './certificates.js';
-import { StreamBench, tcp, tls, type StreamKind, type StreamOptions } from './stream-bench.js';
-import { watch } from './transport-suite.js';
-import { platformWebSockets, ws } from './websocket-kinds.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';
+import { budget, FIRST_SEED } from '../../support/budget.ts';
+import { Relay } from '../../support/relay.ts';
+import { spinUntil } from '../../support/until.ts';
+import { Authority } from './certificates.ts';
+import { StreamBench, tcp, tls, type StreamKind, type StreamOptions } from './stream-bench.ts';
+import { watch } from './transport-suite.ts';
+import { platformWebSockets, ws } from './websocket-kinds.ts';
 
 /** A message whose bytes derive from its number, so that corruption can be detected. */
 interface NumberedMessage {

@@ -7,7 +7,7 @@ import {
   type X509Certificate,
   X509CertificateGenerator,
 } from '@peculiar/x509';
-import type { TlsOptions } from '../../../src/entries/transport/tcp.js';
+import type { TlsOptions } from '../../../src/entries/transport/tcp.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const WEAK = {

@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { systemClock, type Codec, type Transport } from '../../../src/entries/core.js';
-import { raftCodec } from '../../../src/entries/raft.js';
-import { RecordingTransport } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { openUdpTransport } from '../../../src/entries/transport/udp.js';
-import { openPortTransport } from '../../../src/entries/transport/worker.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { systemClock, type Codec, type Transport } from '../../../src/entries/core.ts';
+import { raftCodec } from '../../../src/entries/raft.ts';
+import { RecordingTransport } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { openUdpTransport } from '../../../src/entries/transport/udp.ts';
+import { openPortTransport } from '../../../src/entries/transport/worker.ts';
 
 const general = messagePackCodec();
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ChannelNumbers, type NumberedChannel } from '../../../src/io/transport/stream/channel-numbers.js';
+import { ChannelNumbers, type NumberedChannel } from '../../../src/io/transport/stream/channel-numbers.ts';
 
 const channel = (hasListener: boolean): NumberedChannel => ({ number: 0, hasListener }) as NumberedChannel;
 

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { PATIENT_TIMEOUT_MS } from '../../../src/io/transport/stream/options.js';
-import { openClusterClientTransport } from '../../../src/io/transport/tcp.js';
-import { LOOPBACK } from './stream-bench.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { PATIENT_TIMEOUT_MS } from '../../../src/io/transport/stream/options.ts';
+import { openClusterClientTransport } from '../../../src/io/transport/tcp.ts';
+import { LOOPBACK } from './stream-bench.ts';
 
 it.each([
   ['warns of a member that never connects if no other member is connected', false],

@@ -2,8 +2,8 @@
  * Forks two `node:cluster` workers that each listen on their own free ports, and sends their addresses to the parent.
  */
 import cluster from 'node:cluster';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.ts';
 
 if (cluster.isPrimary) {
   const workerAddresses: unknown[] = [];

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { ByteStream, ByteStreamListener } from '../../../src/io/transport/stream/byte-stream.js';
-import { Connection, type ConnectionOwner } from '../../../src/io/transport/stream/connection.js';
-import { Ticker } from '../../../src/io/transport/stream/ticker.js';
+import type { ByteStream, ByteStreamListener } from '../../../src/io/transport/stream/byte-stream.ts';
+import { Connection, type ConnectionOwner } from '../../../src/io/transport/stream/connection.ts';
+import { Ticker } from '../../../src/io/transport/stream/ticker.ts';
 
 /** A stream that accepts writes but never completes them. */
 class StuckStream implements ByteStream {

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { damagedProblem, DroppedPackets } from '../../../src/io/transport/custom/dropped-packets.js';
-import { asByteArray, encodePacket, parsePacket } from '../../../src/io/transport/custom/packet.js';
-import { failureOfError, failureOfResult } from '../../../src/io/transport/custom/send-failure.js';
+import { damagedProblem, DroppedPackets } from '../../../src/io/transport/custom/dropped-packets.ts';
+import { asByteArray, encodePacket, parsePacket } from '../../../src/io/transport/custom/packet.ts';
+import { failureOfError, failureOfResult } from '../../../src/io/transport/custom/send-failure.ts';
 
 const problem = damagedProblem('a', 'text');
 

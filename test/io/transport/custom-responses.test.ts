@@ -3,7 +3,7 @@ import { Agent, createServer, request, type IncomingMessage, type RequestListene
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
-import { createTransport } from '../../../src/entries/transport/custom.js';
+import { createTransport } from '../../../src/entries/transport/custom.ts';
 
 /** Sends packets through a `send` that returns its result, and resolves to the results once all have settled. */
 async function sendPackets<Result>(count: number, respond: RequestListener, post: (url: string) => Promise<Result>) {

@@ -1,17 +1,17 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { NodeId } from '../../../src/entries/core.js';
-import { RegisterNode } from '../../../src/entries/paxos.js';
-import { counter, defineState, map } from '../../../src/entries/state.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { transportCases } from '../../../src/entries/testing.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { RegisterNode } from '../../../src/entries/paxos.ts';
+import { counter, defineState, map } from '../../../src/entries/state.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { transportCases } from '../../../src/entries/testing.ts';
 import {
   createTransport,
   type CustomTransport,
   type CustomTransportOptions,
-} from '../../../src/entries/transport/custom.js';
-import { encodePacket } from '../../../src/io/transport/custom/packet.js';
-import { CausalBroadcast } from '../../../src/replication/broadcast/causal-broadcast.js';
-import { ids, StateCluster } from '../../replication/state/cluster.js';
+} from '../../../src/entries/transport/custom.ts';
+import { encodePacket } from '../../../src/io/transport/custom/packet.ts';
+import { CausalBroadcast } from '../../../src/replication/broadcast/causal-broadcast.ts';
+import { ids, StateCluster } from '../../replication/state/cluster.ts';
 
 /** Opens transports whose packets arrive at once. */
 function network(

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
-import { encodeDatagram } from '../../../src/io/transport/udp/datagram.js';
-import { checkUdpOptions } from '../../../src/io/transport/udp/options.js';
-import { UdpNode } from '../../../src/io/transport/udp/transport.js';
+import { encodeDatagram } from '../../../src/io/transport/udp/datagram.ts';
+import { checkUdpOptions } from '../../../src/io/transport/udp/options.ts';
+import { UdpNode } from '../../../src/io/transport/udp/transport.ts';
 
 /** Creates node `a` on a mock socket. `receiveFrom` delivers a datagram from `b`. */
 function setUp() {

@@ -3,15 +3,15 @@ import { once } from 'node:events';
 import net, { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createServer as createSecureServer } from 'node:tls';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
-import type { ByteStream } from '../../../src/io/transport/stream/byte-stream.js';
-import { problemOfDial } from '../../../src/io/transport/stream/problem.js';
-import { TcpConnector } from '../../../src/io/transport/tcp/connector.js';
-import { checkTcpOptions } from '../../../src/io/transport/tcp/options.js';
-import { PendingStream } from '../../../src/io/transport/tcp/pending-stream.js';
-import { LOOPBACK } from './stream-bench.js';
-import { authority } from './tls-setup.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.ts';
+import type { ByteStream } from '../../../src/io/transport/stream/byte-stream.ts';
+import { problemOfDial } from '../../../src/io/transport/stream/problem.ts';
+import { TcpConnector } from '../../../src/io/transport/tcp/connector.ts';
+import { checkTcpOptions } from '../../../src/io/transport/tcp/options.ts';
+import { PendingStream } from '../../../src/io/transport/tcp/pending-stream.ts';
+import { LOOPBACK } from './stream-bench.ts';
+import { authority } from './tls-setup.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,11 +1,11 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import type { StreamRefusal } from '../../../src/io/transport/stream/byte-stream.js';
-import type { StreamNode } from '../../../src/io/transport/stream/node.js';
-import type { StreamTransportOptions } from '../../../src/io/transport/stream/options.js';
-import { VirtualWire } from './virtual-wire.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import type { StreamRefusal } from '../../../src/io/transport/stream/byte-stream.ts';
+import type { StreamNode } from '../../../src/io/transport/stream/node.ts';
+import type { StreamTransportOptions } from '../../../src/io/transport/stream/options.ts';
+import { VirtualWire } from './virtual-wire.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

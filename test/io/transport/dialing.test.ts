@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { systemClock } from '../../../src/entries/core.js';
-import type { StreamConnector } from '../../../src/io/transport/stream/byte-stream.js';
-import { Connection } from '../../../src/io/transport/stream/connection.js';
-import { StreamNode } from '../../../src/io/transport/stream/node.js';
-import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
-import { dialPlatform } from '../../../src/io/transport/websocket/platform-stream.js';
-import { VirtualWire } from './virtual-wire.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import type { StreamConnector } from '../../../src/io/transport/stream/byte-stream.ts';
+import { Connection } from '../../../src/io/transport/stream/connection.ts';
+import { StreamNode } from '../../../src/io/transport/stream/node.ts';
+import { checkStreamOptions } from '../../../src/io/transport/stream/options.ts';
+import { dialPlatform } from '../../../src/io/transport/websocket/platform-stream.ts';
+import { VirtualWire } from './virtual-wire.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();

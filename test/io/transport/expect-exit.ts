@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { bundle } from '../../e2e/process/bundle.js';
+import { bundle } from '../../e2e/process/bundle.ts';
 
 /** Runs a program whose imports are relative to the project root. Rejects if it does not exit within 15 s. */
 export async function expectExit(program: string): Promise<void> {

@@ -1,4 +1,4 @@
-import { FrameParser } from '../../../src/io/transport/stream/frame.js';
+import { FrameParser } from '../../../src/io/transport/stream/frame.ts';
 
 /** Parses `stream`, split into chunks at the given offsets. Returns the frames and the rejected lengths. */
 export function parse(

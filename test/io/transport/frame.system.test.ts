@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { SendBuffer } from '../../../src/io/transport/stream/send-buffer.js';
-import { parse } from './frame-setup.js';
+import { SendBuffer } from '../../../src/io/transport/stream/send-buffer.ts';
+import { parse } from './frame-setup.ts';
 
 describe('FrameParser and SendBuffer', () => {
   it('parses a large frame that arrives one byte at a time', () => {

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { FrameParser, LENGTH_BYTES } from '../../../src/io/transport/stream/frame.js';
-import { SendBuffer } from '../../../src/io/transport/stream/send-buffer.js';
-import { WINDOW } from '../../../src/traffic/rpc/streams/link.js';
-import { budget } from '../../support/budget.js';
-import { parse } from './frame-setup.js';
+import { FrameParser, LENGTH_BYTES } from '../../../src/io/transport/stream/frame.ts';
+import { SendBuffer } from '../../../src/io/transport/stream/send-buffer.ts';
+import { WINDOW } from '../../../src/traffic/rpc/streams/link.ts';
+import { budget } from '../../support/budget.ts';
+import { parse } from './frame-setup.ts';
 
 /** A reference parser that reads the whole stream at once. */
 function parseNaively(stream: Uint8Array, maxFrameBytes: number): { frames: number[][]; bad: number[] } {

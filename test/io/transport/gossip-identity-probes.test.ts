@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { IdentityProbes } from '../../../src/io/transport/gossip/identity-probes.js';
+import { IdentityProbes } from '../../../src/io/transport/gossip/identity-probes.ts';
 
 it('`IdentityProbes` matches each reply to its probe, and stops resending after `close`', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });

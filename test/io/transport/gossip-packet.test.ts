@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { encodePacket, parsePacket } from '../../../src/io/transport/gossip/packet.js';
+import { encodePacket, parsePacket } from '../../../src/io/transport/gossip/packet.ts';
 
 const header = { kind: 'message', cluster: 'zwölf', from: 'ann', to: 'bob', channel: 'chat' } as const;
 const packet = encodePacket(header, new Uint8Array([1, 2]));

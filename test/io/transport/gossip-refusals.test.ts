@@ -2,12 +2,12 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { openGossipTransport, type GossipTransportOptions } from '../../../src/entries/transport/gossip.js';
-import { Envelope } from '../../../src/io/transport/gossip/envelope.js';
-import { GossipKeyring } from '../../../src/io/transport/gossip/keyring.js';
-import { encodePacket, parsePacket, type PacketHeader } from '../../../src/io/transport/gossip/packet.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { openGossipTransport, type GossipTransportOptions } from '../../../src/entries/transport/gossip.ts';
+import { Envelope } from '../../../src/io/transport/gossip/envelope.ts';
+import { GossipKeyring } from '../../../src/io/transport/gossip/keyring.ts';
+import { encodePacket, parsePacket, type PacketHeader } from '../../../src/io/transport/gossip/packet.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
 
 const HOST = '127.0.0.1';
 const secret = 'a secret of more than sixteen bytes';

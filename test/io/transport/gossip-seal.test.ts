@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { GossipKeyring } from '../../../src/io/transport/gossip/keyring.js';
-import { Sealer } from '../../../src/io/transport/gossip/seal.js';
+import { GossipKeyring } from '../../../src/io/transport/gossip/keyring.ts';
+import { Sealer } from '../../../src/io/transport/gossip/seal.ts';
 
 it('gossip encryption never reuses a nonce, so equal plaintexts give different ciphertexts', () => {
   const keys = new GossipKeyring(new Uint8Array(32).map((_, i) => i));

@@ -3,7 +3,7 @@ import {
   openGossipTransport,
   type GossipTransport,
   type GossipTransportOptions,
-} from '../../../src/entries/transport/gossip.js';
+} from '../../../src/entries/transport/gossip.ts';
 
 export const LOOPBACK = { host: '127.0.0.1', port: 0 };
 export let open: GossipTransport[] = [];

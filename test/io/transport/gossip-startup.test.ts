@@ -2,9 +2,9 @@ import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { connect, isIP, type Socket } from 'node:net';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { nextTurn } from '../../support/next-turn.js';
-import { openNode, reset, sockets } from './gossip-setup.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { nextTurn } from '../../support/next-turn.ts';
+import { openNode, reset, sockets } from './gossip-setup.ts';
 
 afterEach(reset);
 

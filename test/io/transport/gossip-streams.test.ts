@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Counters } from '../../../src/io/transport/counters.js';
-import { GossipConnections } from '../../../src/io/transport/gossip/streams.js';
-import { PacketSocket } from '../../../src/io/transport/gossip/packet-socket.js';
+import { Counters } from '../../../src/io/transport/counters.ts';
+import { GossipConnections } from '../../../src/io/transport/gossip/streams.ts';
+import { PacketSocket } from '../../../src/io/transport/gossip/packet-socket.ts';
 
 class MockSocket extends EventEmitter {
   destroyed = false;

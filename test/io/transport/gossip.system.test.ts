@@ -1,5 +1,5 @@
-import { transportSuite } from './transport-suite.js';
-import { open, openNode, reset } from './gossip-setup.js';
+import { transportSuite } from './transport-suite.ts';
+import { open, openNode, reset } from './gossip-setup.ts';
 
 transportSuite('gossip', {
   async open(id) {

@@ -1,16 +1,16 @@
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Transport } from '../../../src/entries/core.js';
-import { transportCases, type TransportSupports } from '../../../src/entries/testing.js';
+import type { Transport } from '../../../src/entries/core.ts';
+import { transportCases, type TransportSupports } from '../../../src/entries/testing.ts';
 import {
   openGossipTransport,
   type GossipTransport,
   type GossipTransportOptions,
-} from '../../../src/entries/transport/gossip.js';
-import { spinUntil } from '../../support/until.js';
-import { runCases } from '../../tools/testing/conformance/run-cases.js';
-import { watch } from './transport-suite.js';
-import { LOOPBACK, sockets, openNode, reset } from './gossip-setup.js';
+} from '../../../src/entries/transport/gossip.ts';
+import { spinUntil } from '../../support/until.ts';
+import { runCases } from '../../tools/testing/conformance/run-cases.ts';
+import { watch } from './transport-suite.ts';
+import { LOOPBACK, sockets, openNode, reset } from './gossip-setup.ts';
 
 const [SECRET, NEXT] = ['a secret of more than sixteen bytes', 'the next secret of enough bytes'];
 

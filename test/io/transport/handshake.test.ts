@@ -1,15 +1,15 @@
 import { createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { MAX_NODE_ID_LENGTH } from '../../../src/entries/core.js';
-import { Handshake, type LocalIdentity, type Verdict } from '../../../src/io/transport/stream/handshake.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { MAX_NODE_ID_LENGTH } from '../../../src/entries/core.ts';
+import { Handshake, type LocalIdentity, type Verdict } from '../../../src/io/transport/stream/handshake.ts';
 import {
   MAX_HELLO_BYTES,
   MAX_LABEL_LENGTH,
   parseHandshakeFrame,
   STREAM_FEATURES,
-} from '../../../src/io/transport/stream/hello.js';
-import { createProver, type Prover, type Secret } from '../../../src/io/transport/stream/prover.js';
+} from '../../../src/io/transport/stream/hello.ts';
+import { createProver, type Prover, type Secret } from '../../../src/io/transport/stream/prover.ts';
 
 const SECRET = 'correct horse battery staple';
 const codec = messagePackCodec();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { parseHandshakeFrame } from '../../../src/io/transport/stream/hello.js';
-import { parseHello } from '../../../src/io/transport/worker/hello.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { parseHandshakeFrame } from '../../../src/io/transport/stream/hello.ts';
+import { parseHello } from '../../../src/io/transport/worker/hello.ts';
 
 const codec = messagePackCodec();
 const malformed = expect.objectContaining({ code: 'malformed' });

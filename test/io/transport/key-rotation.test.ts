@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { GossipKeyring } from '../../../src/io/transport/gossip/keyring.js';
-import { Sealer } from '../../../src/io/transport/gossip/seal.js';
+import { GossipKeyring } from '../../../src/io/transport/gossip/keyring.ts';
+import { Sealer } from '../../../src/io/transport/gossip/seal.ts';
 
 const SECRETS = ['a', 'b', 'c'].map((letter) => letter.repeat(32));
 const holders = () => SECRETS.map((secret) => new Sealer(new GossipKeyring(secret)));

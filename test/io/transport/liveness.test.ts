@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Liveness } from '../../../src/io/transport/stream/liveness.js';
-import { TICK_MS, type Ticker } from '../../../src/io/transport/stream/ticker.js';
+import { Liveness } from '../../../src/io/transport/stream/liveness.ts';
+import { TICK_MS, type Ticker } from '../../../src/io/transport/stream/ticker.ts';
 
 it('`Liveness` measures its timeout from the first unanswered message, in whole ticks', () => {
   const events: string[] = [];

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LogThrottle } from '../../../src/io/transport/stream/log-throttle.js';
+import { LogThrottle } from '../../../src/io/transport/stream/log-throttle.ts';
 
 describe('LogThrottle', () => {
   it('allows one report per peer and reason, and resets when the peer connects', () => {

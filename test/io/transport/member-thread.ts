@@ -1,11 +1,11 @@
 /** A Raft member that runs in a worker thread, and exits when the main thread disconnects. */
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
-import { systemClock, type NodeId } from '../../../src/entries/core.js';
-import { openRequests } from '../../../src/entries/host.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { openPortTransport } from '../../../src/entries/transport/worker.js';
-import { Lines } from '../../e2e/process/lines.js';
+import { systemClock, type NodeId } from '../../../src/entries/core.ts';
+import { openRequests } from '../../../src/entries/host.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { openPortTransport } from '../../../src/entries/transport/worker.ts';
+import { Lines } from '../../e2e/process/lines.ts';
 
 /** The `workerData` that the main thread passes to a member. */
 export interface MemberData {

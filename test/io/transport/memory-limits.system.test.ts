@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 
 it('a memory transport allows listeners on at most 65,536 channels', () => {
   const a = new MemoryNetwork().transport('a');

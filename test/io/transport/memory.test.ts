@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { FEATURES, type Transport } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { ChannelRecorder } from '../../../src/tools/testing/conformance/channel-recorder.js';
-import { transportSuite, watch, type TransportSetup } from './transport-suite.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { FEATURES, type Transport } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import type { ChannelRecorder } from '../../../src/tools/testing/conformance/channel-recorder.ts';
+import { transportSuite, watch, type TransportSetup } from './transport-suite.ts';
 
 function memorySetup(make: () => MemoryNetwork): TransportSetup {
   let network = make();

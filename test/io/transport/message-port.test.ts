@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
-import { openPort } from '../../../src/io/transport/worker/message-port.js';
+import { openPort } from '../../../src/io/transport/worker/message-port.ts';
 
 const listeners = () => ({ message: vi.fn(), onMessageError: vi.fn(), onClose: vi.fn() });
 

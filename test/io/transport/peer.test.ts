@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Peer } from '../../../src/io/transport/stream/peer.js';
+import { Peer } from '../../../src/io/transport/stream/peer.ts';
 
 it('a peer that reconnects or restarts has no id clash', () => {
   const peer = new Peer('a');

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
-import { PendingStreams, PendingStream } from '../../../src/io/transport/tcp/pending-stream.js';
-import { handleUpgrades } from '../../../src/io/transport/websocket/node/shared-server.js';
+import { PendingStreams, PendingStream } from '../../../src/io/transport/tcp/pending-stream.ts';
+import { handleUpgrades } from '../../../src/io/transport/websocket/node/shared-server.ts';
 
 const socketOf = (ends = {}) =>
   Object.assign(new EventEmitter(), { remoteAddress: 'a', remotePort: 1, localAddress: 'b', ...ends });

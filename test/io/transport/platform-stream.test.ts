@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { MAX_MESSAGE_BYTES } from '../../../src/io/transport/websocket/message.js';
-import { dialPlatform } from '../../../src/io/transport/websocket/platform-stream.js';
+import { MAX_MESSAGE_BYTES } from '../../../src/io/transport/websocket/message.ts';
+import { dialPlatform } from '../../../src/io/transport/websocket/platform-stream.ts';
 
 afterEach(() => {
   vi.useRealTimers();

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { LocalChannel } from '../../../src/io/transport/port.js';
+import { LocalChannel } from '../../../src/io/transport/port.ts';
 
 /** A channel with three connected peers. */
 function open(): LocalChannel {

@@ -1,15 +1,15 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { processHolds } from '../../../src/base/waiting/process-hold.js';
-import type { Codec } from '../../../src/entries/core.js';
-import { createTransport } from '../../../src/entries/transport/custom.js';
-import type { ByteStream, StreamConnector } from '../../../src/io/transport/stream/byte-stream.js';
-import { keepDialing } from '../../../src/io/transport/stream/dialer.js';
-import { StreamNode } from '../../../src/io/transport/stream/node.js';
-import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
-import { Target } from '../../../src/io/transport/udp/target.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { controlFramesIn, helloFrame } from './stream-bench.js';
-import { VirtualWire } from './virtual-wire.js';
+import { processHolds } from '../../../src/base/waiting/process-hold.ts';
+import type { Codec } from '../../../src/entries/core.ts';
+import { createTransport } from '../../../src/entries/transport/custom.ts';
+import type { ByteStream, StreamConnector } from '../../../src/io/transport/stream/byte-stream.ts';
+import { keepDialing } from '../../../src/io/transport/stream/dialer.ts';
+import { StreamNode } from '../../../src/io/transport/stream/node.ts';
+import { checkStreamOptions } from '../../../src/io/transport/stream/options.ts';
+import { Target } from '../../../src/io/transport/udp/target.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { controlFramesIn, helloFrame } from './stream-bench.ts';
+import { VirtualWire } from './virtual-wire.ts';
 
 const run = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
 const addresses = { b: 'b' };

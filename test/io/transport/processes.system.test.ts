@@ -1,8 +1,8 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { bundledForTests } from '../../e2e/process/bundle.js';
-import { expectExit } from './expect-exit.js';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
+import { expectExit } from './expect-exit.ts';
 
 const program = bundledForTests(['test/io/transport/cluster-workers.ts']);
 

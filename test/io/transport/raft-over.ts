@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import type { Transport } from '../../../src/entries/core.js';
-import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { Lines } from '../../e2e/process/lines.js';
+import type { Transport } from '../../../src/entries/core.ts';
+import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { Lines } from '../../e2e/process/lines.ts';
 
 const LINES = 20;
 const TIMEOUT_MS = 10_000;

@@ -1,18 +1,18 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { PeerProblemReason } from '../../../src/entries/core.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import type { PeerProblemReason } from '../../../src/entries/core.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import {
   openTcpTransport,
   type StreamTransport,
   type TcpTransportOptions,
-} from '../../../src/entries/transport/tcp.js';
-import { Lines } from '../../e2e/process/lines.js';
-import { spinUntil } from '../../support/until.js';
-import { Authority } from './certificates.js';
-import { helloFrame, StreamBench, tcp } from './stream-bench.js';
+} from '../../../src/entries/transport/tcp.ts';
+import { Lines } from '../../e2e/process/lines.ts';
+import { spinUntil } from '../../support/until.ts';
+import { Authority } from './certificates.ts';
+import { helloFrame, StreamBench, tcp } from './stream-bench.ts';
 
 type Options = Partial<TcpTransportOptions>;
 

@@ -2,10 +2,10 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
-import type { SecureTransport, TlsOptions } from '../../../src/entries/transport/tcp.js';
-import { Authority, type Identity } from './certificates.js';
-import { LOOPBACK, untilRefused, type StreamOptions } from './stream-bench.js';
-import { watch } from './transport-suite.js';
+import type { SecureTransport, TlsOptions } from '../../../src/entries/transport/tcp.ts';
+import { Authority, type Identity } from './certificates.ts';
+import { LOOPBACK, untilRefused, type StreamOptions } from './stream-bench.ts';
+import { watch } from './transport-suite.ts';
 
 /** Opens a transport of one kind. */
 export type OpenSecureTransport = (options: StreamOptions & { readonly tls?: TlsOptions }) => Promise<SecureTransport>;

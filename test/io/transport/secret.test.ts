@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import type { QuorateError } from '../../../src/entries/core.js';
-import { nextTurn } from '../../support/next-turn.js';
-import { Relay } from '../../support/relay.js';
-import { spinUntil } from '../../support/until.js';
-import { controlFramesIn, helloFrame, StreamBench, tcp, untilRefused } from './stream-bench.js';
-import { watch } from './transport-suite.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import type { QuorateError } from '../../../src/entries/core.ts';
+import { nextTurn } from '../../support/next-turn.ts';
+import { Relay } from '../../support/relay.ts';
+import { spinUntil } from '../../support/until.ts';
+import { controlFramesIn, helloFrame, StreamBench, tcp, untilRefused } from './stream-bench.ts';
+import { watch } from './transport-suite.ts';
 
 const secret = 'a secret of twenty-seven bytes';
 

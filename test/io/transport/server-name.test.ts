@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { LOOPBACK } from './stream-bench.js';
-import { authority } from './tls-setup.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { LOOPBACK } from './stream-bench.ts';
+import { authority } from './tls-setup.ts';
 
 it.each([
   ['localhost', 'requires', [true]],

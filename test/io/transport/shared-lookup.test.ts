@@ -2,13 +2,13 @@ import dns, { type LookupAddress } from 'node:dns';
 import dnsPromises from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { openGossipTransport } from '../../../src/entries/transport/gossip.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { openUdpTransport } from '../../../src/entries/transport/udp.js';
-import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
-import { shared } from '../../../src/base/core/copies.js';
-import { MAX_ENTRIES, sharedLookup, SharedLookups } from '../../../src/io/transport/tcp/shared-lookup.js';
-import { nextTurn } from '../../support/next-turn.js';
+import { openGossipTransport } from '../../../src/entries/transport/gossip.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { openUdpTransport } from '../../../src/entries/transport/udp.ts';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.ts';
+import { shared } from '../../../src/base/core/copies.ts';
+import { MAX_ENTRIES, sharedLookup, SharedLookups } from '../../../src/io/transport/tcp/shared-lookup.ts';
+import { nextTurn } from '../../support/next-turn.ts';
 
 type Answer = (error: null, addresses: LookupAddress[]) => void;
 

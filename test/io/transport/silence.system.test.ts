@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { systemClock, type Clock, type QuorateError } from '../../../src/entries/core.js';
-import type { StreamNode } from '../../../src/io/transport/stream/node.js';
-import type { StreamTransportOptions } from '../../../src/io/transport/stream/options.js';
-import { Ticker } from '../../../src/io/transport/stream/ticker.js';
-import { budget } from '../../support/budget.js';
-import { helloFrame } from './stream-bench.js';
-import { VirtualWire } from './virtual-wire.js';
+import { systemClock, type Clock, type QuorateError } from '../../../src/entries/core.ts';
+import type { StreamNode } from '../../../src/io/transport/stream/node.ts';
+import type { StreamTransportOptions } from '../../../src/io/transport/stream/options.ts';
+import { Ticker } from '../../../src/io/transport/stream/ticker.ts';
+import { budget } from '../../support/budget.ts';
+import { helloFrame } from './stream-bench.ts';
+import { VirtualWire } from './virtual-wire.ts';
 
 /** The message arrival times and peer events that a node received. */
 interface ReceivedEvents {

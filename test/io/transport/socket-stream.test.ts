@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { SocketStream } from '../../../src/io/transport/tcp/socket-stream.js';
+import { SocketStream } from '../../../src/io/transport/tcp/socket-stream.ts';
 
 /** An accepted socket as a stream, and the socket at its other end. */
 async function pair() {

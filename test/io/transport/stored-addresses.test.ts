@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { createTransport, type CustomTransport } from '../../../src/entries/transport/custom.js';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { createTransport, type CustomTransport } from '../../../src/entries/transport/custom.ts';
 
 /** Nodes `a` and `b`, which announce their ids as addresses. Packets to addresses outside `hosts` are lost silently. */
 function setup(addresses: Record<string, string> = {}) {

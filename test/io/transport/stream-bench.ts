@@ -1,16 +1,16 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import type { Transport } from '../../../src/entries/core.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import type { Transport } from '../../../src/entries/core.ts';
 import {
   openTcpTransport,
   type HostPort,
   type StreamTransport,
   type StreamTransportOptions,
-} from '../../../src/entries/transport/tcp.js';
-import { spinUntil } from '../../support/until.js';
-import type { Authority } from './certificates.js';
+} from '../../../src/entries/transport/tcp.ts';
+import { spinUntil } from '../../support/until.ts';
+import type { Authority } from './certificates.ts';
 
 /** Options common to all byte stream transports. */
 export interface StreamOptions extends StreamTransportOptions {

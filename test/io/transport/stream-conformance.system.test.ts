@@ -1,11 +1,11 @@
 import { describe } from 'vitest';
-import { transportCases, type TransportSupports } from '../../../src/entries/testing.js';
-import { isThorough } from '../../support/budget.js';
-import { memorySupports } from '../../tools/testing/conformance/memory-supports.js';
-import { runCases } from '../../tools/testing/conformance/run-cases.js';
-import { Authority } from './certificates.js';
-import { LOOPBACK, tcp, tls, type StreamKind } from './stream-bench.js';
-import { platformWebSockets, ws, wss } from './websocket-kinds.js';
+import { transportCases, type TransportSupports } from '../../../src/entries/testing.ts';
+import { isThorough } from '../../support/budget.ts';
+import { memorySupports } from '../../tools/testing/conformance/memory-supports.ts';
+import { runCases } from '../../tools/testing/conformance/run-cases.ts';
+import { Authority } from './certificates.ts';
+import { LOOPBACK, tcp, tls, type StreamKind } from './stream-bench.ts';
+import { platformWebSockets, ws, wss } from './websocket-kinds.ts';
 
 const supports: TransportSupports = {
   ...memorySupports,

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { FEATURES, type QuorateError } from '../../../src/entries/core.js';
-import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
-import { spinUntil } from '../../support/until.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { FEATURES, type QuorateError } from '../../../src/entries/core.ts';
+import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';
+import { spinUntil } from '../../support/until.ts';
 import {
   frame,
   helloFrame,
@@ -11,8 +11,8 @@ import {
   type RawConnection,
   type StreamKind,
   type StreamOptions,
-} from './stream-bench.js';
-import { transportSuite, watch } from './transport-suite.js';
+} from './stream-bench.ts';
+import { transportSuite, watch } from './transport-suite.ts';
 
 const codec = messagePackCodec();
 

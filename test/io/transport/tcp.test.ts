@@ -1,10 +1,10 @@
 import { createServer, Socket } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { TcpTransportOptions } from '../../../src/entries/transport/tcp.js';
-import { hasIpv6 } from './ipv6.js';
-import { helloFrame, StreamBench, tcp, untilRefused } from './stream-bench.js';
-import { streamSuite } from './stream-suite.js';
+import type { TcpTransportOptions } from '../../../src/entries/transport/tcp.ts';
+import { hasIpv6 } from './ipv6.ts';
+import { helloFrame, StreamBench, tcp, untilRefused } from './stream-bench.ts';
+import { streamSuite } from './stream-suite.ts';
 
 streamSuite('tcp', tcp);
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { TICK_MS, Ticker } from '../../../src/io/transport/stream/ticker.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { TICK_MS, Ticker } from '../../../src/io/transport/stream/ticker.ts';
 
 it('`Ticker` calls each subscriber until it returns false, and restarts after an idle period', async () => {
   const clock = new VirtualClock();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { keepsCurrent, resolveDialRace } from '../../../src/io/transport/stream/peer.js';
+import { keepsCurrent, resolveDialRace } from '../../../src/io/transport/stream/peer.ts';
 
 describe('duplicate connection tie-break', () => {
   const run = 'run 1';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { namesNode } from '../../../src/io/transport/stream/handshake.js';
-import { clientId } from '../../../src/io/transport/tcp/tls-options.js';
-import { authority } from './tls-setup.js';
+import { namesNode } from '../../../src/io/transport/stream/handshake.ts';
+import { clientId } from '../../../src/io/transport/tcp/tls-options.ts';
+import { authority } from './tls-setup.ts';
 
 const UUID = '01234567-89ab-4def-8123-456789abcdef';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { checkTls } from '../../../src/io/transport/tcp/tls-options.js';
-import { authority } from './tls-setup.js';
+import { checkTls } from '../../../src/io/transport/tcp/tls-options.ts';
+import { authority } from './tls-setup.ts';
 
 it('a private key is passed to the platform without surrounding blank lines, which Deno rejects', async () => {
   const tls = await authority.issue('a');

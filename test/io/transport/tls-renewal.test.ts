@@ -1,11 +1,11 @@
 import { createServer } from 'node:http';
 import { describe, expect, it } from 'vitest';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
-import { Authority } from './certificates.js';
-import { fingerprintOf, servedFingerprint } from './renewal-suite.js';
-import { LOOPBACK } from './stream-bench.js';
-import { authority } from './tls-setup.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.ts';
+import { Authority } from './certificates.ts';
+import { fingerprintOf, servedFingerprint } from './renewal-suite.ts';
+import { LOOPBACK } from './stream-bench.ts';
+import { authority } from './tls-setup.ts';
 
 const next = await Authority.create('the next authority');
 const client = { id: 'b', cluster: 'test', listen: null };

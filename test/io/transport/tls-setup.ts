@@ -1,3 +1,3 @@
-import { Authority } from './certificates.js';
+import { Authority } from './certificates.ts';
 
 export const authority = await Authority.create('an authority');

@@ -1,10 +1,10 @@
 import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { QuorateError } from '../../../src/entries/core.js';
-import { openTcpTransport, type TcpTransportOptions, type TlsOptions } from '../../../src/entries/transport/tcp.js';
-import { refusalByTls } from '../../../src/io/transport/tcp/certificate.js';
-import { Relay } from '../../support/relay.js';
-import { Authority, type CertificateOverrides } from './certificates.js';
+import type { QuorateError } from '../../../src/entries/core.ts';
+import { openTcpTransport, type TcpTransportOptions, type TlsOptions } from '../../../src/entries/transport/tcp.ts';
+import { refusalByTls } from '../../../src/io/transport/tcp/certificate.ts';
+import { Relay } from '../../support/relay.ts';
+import { Authority, type CertificateOverrides } from './certificates.ts';
 import {
   wrapRawSocket,
   controlFramesIn,
@@ -14,9 +14,9 @@ import {
   StreamBench,
   tls,
   untilRefused,
-} from './stream-bench.js';
-import { watch } from './transport-suite.js';
-import { authority } from './tls-setup.js';
+} from './stream-bench.ts';
+import { watch } from './transport-suite.ts';
+import { authority } from './tls-setup.ts';
 
 const foreign = await Authority.create('an authority'); // a different CA with the same name
 

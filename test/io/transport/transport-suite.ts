@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { systemClock, type Channel, type NodeId, type Transport } from '../../../src/entries/core.js';
-import { ChannelRecorder } from '../../../src/tools/testing/conformance/channel-recorder.js';
+import { systemClock, type Channel, type NodeId, type Transport } from '../../../src/entries/core.ts';
+import { ChannelRecorder } from '../../../src/tools/testing/conformance/channel-recorder.ts';
 
 /** Hooks that create the transports under test. */
 export interface TransportSetup {

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isNodeId } from '../../../src/entries/core.js';
-import { isClusterName } from '../../../src/io/transport/cluster-name.js';
-import { isChannelName } from '../../../src/io/transport/port.js';
-import { Authenticator } from '../../../src/io/transport/udp/authenticator.js';
-import { encodeDatagram, overhead, parseDatagram, TAG_BYTES } from '../../../src/io/transport/udp/datagram.js';
-import { budget } from '../../support/budget.js';
-import { codePoint } from '../../support/code-point.js';
+import { isNodeId } from '../../../src/entries/core.ts';
+import { isClusterName } from '../../../src/io/transport/cluster-name.ts';
+import { isChannelName } from '../../../src/io/transport/port.ts';
+import { Authenticator } from '../../../src/io/transport/udp/authenticator.ts';
+import { encodeDatagram, overhead, parseDatagram, TAG_BYTES } from '../../../src/io/transport/udp/datagram.ts';
+import { budget } from '../../support/budget.ts';
+import { codePoint } from '../../support/code-point.ts';
 
 const header = { cluster: 'test', from: 'a', to: 'b', channel: 'c', tagged: false };
 const body = Uint8Array.of(7, 8, 9);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { QuorateError } from '../../../src/entries/core.js';
-import { PeerTable } from '../../../src/io/transport/udp/peers.js';
-import { RETRY_MS, Target } from '../../../src/io/transport/udp/target.js';
+import type { QuorateError } from '../../../src/entries/core.ts';
+import { PeerTable } from '../../../src/io/transport/udp/peers.ts';
+import { RETRY_MS, Target } from '../../../src/io/transport/udp/target.ts';
 
 const AT = { address: '10.0.0.1', port: 1 };
 const ELSEWHERE = { address: '10.6.6.6', port: 6 };

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { openUdpTransport } from '../../../src/entries/transport/udp.js';
-import { replicateOver } from './raft-over.js';
+import { openUdpTransport } from '../../../src/entries/transport/udp.ts';
+import { replicateOver } from './raft-over.ts';
 
 it('a Raft cluster elects a leader and replicates over UDP, with a secret', async () => {
   const options = {

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:dgram';
-import { openUdpTransport, type UdpTransport, type UdpTransportOptions } from '../../../src/entries/transport/udp.js';
+import { openUdpTransport, type UdpTransport, type UdpTransportOptions } from '../../../src/entries/transport/udp.ts';
 
 export const LOOPBACK = { host: '127.0.0.1', port: 0 };
 export let open: UdpTransport[] = [];

@@ -1,5 +1,5 @@
-import { transportSuite } from './transport-suite.js';
-import { open, openNode, reset } from './udp-setup.js';
+import { transportSuite } from './transport-suite.ts';
+import { open, openNode, reset } from './udp-setup.ts';
 
 transportSuite('udp', {
   async open(id) {

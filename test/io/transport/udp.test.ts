@@ -1,16 +1,16 @@
 import { createSocket, Socket } from 'node:dgram';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import type { QuorateError, Transport } from '../../../src/entries/core.js';
-import { transportCases, type TransportSupports } from '../../../src/entries/testing.js';
-import { openUdpTransport, type UdpTransport, type UdpTransportOptions } from '../../../src/entries/transport/udp.js';
-import { Authenticator } from '../../../src/io/transport/udp/authenticator.js';
-import { encodeDatagram, type Header } from '../../../src/io/transport/udp/datagram.js';
-import { spinUntil } from '../../support/until.js';
-import { runCases } from '../../tools/testing/conformance/run-cases.js';
-import { hasIpv6 } from './ipv6.js';
-import { watch } from './transport-suite.js';
-import { LOOPBACK, sockets, openNode, reset } from './udp-setup.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import type { QuorateError, Transport } from '../../../src/entries/core.ts';
+import { transportCases, type TransportSupports } from '../../../src/entries/testing.ts';
+import { openUdpTransport, type UdpTransport, type UdpTransportOptions } from '../../../src/entries/transport/udp.ts';
+import { Authenticator } from '../../../src/io/transport/udp/authenticator.ts';
+import { encodeDatagram, type Header } from '../../../src/io/transport/udp/datagram.ts';
+import { spinUntil } from '../../support/until.ts';
+import { runCases } from '../../tools/testing/conformance/run-cases.ts';
+import { hasIpv6 } from './ipv6.ts';
+import { watch } from './transport-suite.ts';
+import { LOOPBACK, sockets, openNode, reset } from './udp-setup.ts';
 
 const SECRET = 'a secret of more than sixteen bytes';
 const codec = messagePackCodec();

@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { namesIn } from '../../../src/io/transport/tcp/certificate.js';
+import { namesIn } from '../../../src/io/transport/tcp/certificate.ts';
 
 it("TLS name matching ignores the common name if a certificate's alternative names are unreadable", () => {
   const certificate = {

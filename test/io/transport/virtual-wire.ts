@@ -1,7 +1,7 @@
-import { systemClock } from '../../../src/entries/core.js';
-import type { ByteStream, ByteStreamListener, StreamConnector } from '../../../src/io/transport/stream/byte-stream.js';
-import { StreamNode } from '../../../src/io/transport/stream/node.js';
-import { checkStreamOptions, type StreamTransportOptions } from '../../../src/io/transport/stream/options.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import type { ByteStream, ByteStreamListener, StreamConnector } from '../../../src/io/transport/stream/byte-stream.ts';
+import { StreamNode } from '../../../src/io/transport/stream/node.ts';
+import { checkStreamOptions, type StreamTransportOptions } from '../../../src/io/transport/stream/options.ts';
 
 const LATENCY_MS = 1;
 const SLOW_MS = 100;

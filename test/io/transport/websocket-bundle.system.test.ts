@@ -5,10 +5,10 @@ import { pathToFileURL } from 'node:url';
 import { build } from 'tsup';
 import { expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import type * as portable from '../../../src/entries/transport/websocket.js';
-import { StreamBench } from './stream-bench.js';
-import { watch } from './transport-suite.js';
-import { ws } from './websocket-kinds.js';
+import type * as portable from '../../../src/entries/transport/websocket.ts';
+import { StreamBench } from './stream-bench.ts';
+import { watch } from './transport-suite.ts';
+import { ws } from './websocket-kinds.ts';
 
 it('quorate/transport/websocket bundles for browsers, and the bundle reaches a node', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-browser-'));

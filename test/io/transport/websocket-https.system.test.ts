@@ -1,8 +1,8 @@
 import { createServer as createSecureServer } from 'node:https';
 import { afterEach, describe, expect, it } from 'vitest';
-import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
-import { fingerprintOf, servedFingerprint } from './renewal-suite.js';
-import { authority, bench, wsOptions } from './websocket-setup.js';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.ts';
+import { fingerprintOf, servedFingerprint } from './renewal-suite.ts';
+import { authority, bench, wsOptions } from './websocket-setup.ts';
 
 describe("WebSocket transport on a user's HTTPS server", () => {
   afterEach(bench.reset);

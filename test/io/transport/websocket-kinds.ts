@@ -1,7 +1,7 @@
 import { WebSocket } from 'ws';
-import { openWebSocketTransport, type WebSocketConstructor } from '../../../src/entries/transport/websocket/node.js';
-import type { Authority, Identity } from './certificates.js';
-import type { RawConnection, StreamKind } from './stream-bench.js';
+import { openWebSocketTransport, type WebSocketConstructor } from '../../../src/entries/transport/websocket/node.ts';
+import type { Authority, Identity } from './certificates.ts';
+import type { RawConnection, StreamKind } from './stream-bench.ts';
 
 /** WebSockets without TLS; `constructor` dials in place of `ws`. */
 export function ws(constructor?: WebSocketConstructor): StreamKind {

@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { spinUntil } from '../../support/until.js';
-import { frame, framesIn, helloFrame } from './stream-bench.js';
-import { bench, wsOptions } from './websocket-setup.js';
+import { spinUntil } from '../../support/until.ts';
+import { frame, framesIn, helloFrame } from './stream-bench.ts';
+import { bench, wsOptions } from './websocket-setup.ts';
 
 afterEach(() => (vi.useRealTimers(), bench.reset()));
 

@@ -1,10 +1,10 @@
 import {
   openWebSocketTransport,
   type WebSocketNodeTransportOptions,
-} from '../../../src/entries/transport/websocket/node.js';
-import { Authority } from './certificates.js';
-import { StreamBench } from './stream-bench.js';
-import { ws } from './websocket-kinds.js';
+} from '../../../src/entries/transport/websocket/node.ts';
+import { Authority } from './certificates.ts';
+import { StreamBench } from './stream-bench.ts';
+import { ws } from './websocket-kinds.ts';
 
 export const authority = await Authority.create('an authority');
 

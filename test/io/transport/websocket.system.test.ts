@@ -1,9 +1,9 @@
-import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
-import { isThorough } from '../../support/budget.js';
-import { Authority } from './certificates.js';
-import { renewalSuite } from './renewal-suite.js';
-import { streamSuite } from './stream-suite.js';
-import { platformWebSockets, ws, wss } from './websocket-kinds.js';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.ts';
+import { isThorough } from '../../support/budget.ts';
+import { Authority } from './certificates.ts';
+import { renewalSuite } from './renewal-suite.ts';
+import { streamSuite } from './stream-suite.ts';
+import { platformWebSockets, ws, wss } from './websocket-kinds.ts';
 
 streamSuite('websocket', ws());
 renewalSuite('websocket with TLS', openWebSocketTransport);

@@ -5,16 +5,16 @@ import { connect } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocketServer } from 'ws';
-import type { QuorateError } from '../../../src/entries/core.js';
-import { openWebSocketTransport as openClient } from '../../../src/entries/transport/websocket.js';
-import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
-import { checkWebSocketOptions } from '../../../src/io/transport/websocket/node/options.js';
-import { spinUntil } from '../../support/until.js';
-import { Authority } from './certificates.js';
-import { wrapRawSocket, dialSecurely, frame, helloFrame, LOOPBACK, untilRefused } from './stream-bench.js';
-import { watch } from './transport-suite.js';
-import { dialWebSocket, platformWebSockets } from './websocket-kinds.js';
-import { authority, bench, wsOptions } from './websocket-setup.js';
+import type { QuorateError } from '../../../src/entries/core.ts';
+import { openWebSocketTransport as openClient } from '../../../src/entries/transport/websocket.ts';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.ts';
+import { checkWebSocketOptions } from '../../../src/io/transport/websocket/node/options.ts';
+import { spinUntil } from '../../support/until.ts';
+import { Authority } from './certificates.ts';
+import { wrapRawSocket, dialSecurely, frame, helloFrame, LOOPBACK, untilRefused } from './stream-bench.ts';
+import { watch } from './transport-suite.ts';
+import { dialWebSocket, platformWebSockets } from './websocket-kinds.ts';
+import { authority, bench, wsOptions } from './websocket-setup.ts';
 
 /** Opens a raw TCP connection to a transport. */
 function dialTcp(address: string): ReturnType<typeof wrapRawSocket> {

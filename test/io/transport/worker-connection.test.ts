@@ -1,14 +1,14 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { openPortTransport } from '../../../src/entries/transport/worker.js';
-import { encodeHello } from '../../../src/io/transport/worker/hello.js';
+import { openPortTransport } from '../../../src/entries/transport/worker.ts';
+import { encodeHello } from '../../../src/io/transport/worker/hello.ts';
 import {
   acknowledgement,
   packedBytes,
   PacketKind,
   createPacket,
   PacketWriter,
-} from '../../../src/io/transport/worker/packet.js';
+} from '../../../src/io/transport/worker/packet.ts';
 
 const mockPort = () => Object.assign(new EventEmitter(), { postMessage: vi.fn() });
 

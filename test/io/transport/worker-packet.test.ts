@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isQuorateError } from '../../../src/entries/core.js';
-import { parseHello } from '../../../src/io/transport/worker/hello.js';
-import { packedBytes, PacketReader, PacketWriter } from '../../../src/io/transport/worker/packet.js';
-import { budget } from '../../support/budget.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { parseHello } from '../../../src/io/transport/worker/hello.ts';
+import { packedBytes, PacketReader, PacketWriter } from '../../../src/io/transport/worker/packet.ts';
+import { budget } from '../../support/budget.ts';
 
 const messages = fc.array(
   fc.record({

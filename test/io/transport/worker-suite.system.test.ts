@@ -1,9 +1,9 @@
 import { describe } from 'vitest';
-import { transportCases } from '../../../src/entries/testing.js';
-import type { MessagePortLike, PortTransport } from '../../../src/entries/transport/worker.js';
-import { runCases } from '../../tools/testing/conformance/run-cases.js';
-import { PortNetwork, portSupports } from './port-network.js';
-import { transportSuite } from './transport-suite.js';
+import { transportCases } from '../../../src/entries/testing.ts';
+import type { MessagePortLike, PortTransport } from '../../../src/entries/transport/worker.ts';
+import { runCases } from '../../tools/testing/conformance/run-cases.ts';
+import { PortNetwork, portSupports } from './port-network.ts';
+import { transportSuite } from './transport-suite.ts';
 
 /** Restricts a port to the browser API, without Node.js's EventEmitter methods. */
 function toBrowserPort(port: MessagePort): MessagePortLike {

@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads';
 import { expect, it, onTestFinished } from 'vitest';
-import { systemClock } from '../../../src/entries/core.js';
-import { openRequests, type Requests } from '../../../src/entries/host.js';
-import { openPortTransport, type PortTransport } from '../../../src/entries/transport/worker.js';
-import { bundledForTests } from '../../e2e/process/bundle.js';
-import { expectExit } from './expect-exit.js';
-import type { MemberData } from './member-thread.js';
-import { watch } from './transport-suite.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import { openRequests, type Requests } from '../../../src/entries/host.ts';
+import { openPortTransport, type PortTransport } from '../../../src/entries/transport/worker.ts';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
+import { expectExit } from './expect-exit.ts';
+import type { MemberData } from './member-thread.ts';
+import { watch } from './transport-suite.ts';
 
 const program = bundledForTests(['test/io/transport/member-thread.ts']);
 const MEMBERS = ['a', 'b', 'c'];

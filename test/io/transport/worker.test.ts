@@ -1,24 +1,24 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import { afterEach, describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import type { QuorateError } from '../../../src/entries/core.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import type { QuorateError } from '../../../src/entries/core.ts';
 import {
   openPortTransport,
   type MessagePortLike,
   type PortTransport,
   type PortTransportOptions,
-} from '../../../src/entries/transport/worker.js';
-import { MAX_PACKETS_IN_FLIGHT } from '../../../src/io/transport/worker/connection.js';
-import { encodeHello, type Hello } from '../../../src/io/transport/worker/hello.js';
+} from '../../../src/entries/transport/worker.ts';
+import { MAX_PACKETS_IN_FLIGHT } from '../../../src/io/transport/worker/connection.ts';
+import { encodeHello, type Hello } from '../../../src/io/transport/worker/hello.ts';
 import {
   acknowledgement,
   PacketKind,
   createPacket,
   PacketReader,
   PacketWriter,
-} from '../../../src/io/transport/worker/packet.js';
-import { replicateOver } from './raft-over.js';
-import { watch } from './transport-suite.js';
+} from '../../../src/io/transport/worker/packet.ts';
+import { replicateOver } from './raft-over.ts';
+import { watch } from './transport-suite.ts';
 
 const codec = messagePackCodec();
 let open: PortTransport[] = [];

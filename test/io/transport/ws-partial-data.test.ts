@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
-import { WsStream } from '../../../src/io/transport/websocket/node/ws-stream.js';
+import { WsStream } from '../../../src/io/transport/websocket/node/ws-stream.ts';
 
 it.each([true, false])('a dialed WebSocket reports partial data only if `ws` reads its socket: %s', (isRead) => {
   const [ws, socket, partialData] = [new EventEmitter(), new EventEmitter(), vi.fn()];

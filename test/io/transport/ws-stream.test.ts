@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
-import { MAX_MESSAGE_BYTES } from '../../../src/io/transport/websocket/message.js';
-import { WsStream } from '../../../src/io/transport/websocket/node/ws-stream.js';
+import { MAX_MESSAGE_BYTES } from '../../../src/io/transport/websocket/message.ts';
+import { WsStream } from '../../../src/io/transport/websocket/node/ws-stream.ts';
 
 function dial() {
   const send = vi.fn<(part: Uint8Array, sent?: (error?: Error) => void) => void>();

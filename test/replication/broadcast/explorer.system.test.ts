@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { create, type BroadcastCommand, type BroadcastState } from 'quorate/clock/broadcast';
 import type { NodeId } from 'quorate/core';
 import { exploreMachines, formatPath, type ExploreResult } from 'quorate/testing';
-import { budget } from '../../support/budget.js';
-import { Group } from './group.js';
+import { budget } from '../../support/budget.ts';
+import { Group } from './group.ts';
 
 const send = (value: string): BroadcastCommand => ({ type: 'send', value });
 

@@ -9,8 +9,8 @@ import {
   type BroadcastState,
 } from 'quorate/clock/broadcast';
 import { machineCases, type MachineSetup } from 'quorate/testing';
-import { budget } from '../../support/budget.js';
-import { runCases } from '../../tools/testing/conformance/run-cases.js';
+import { budget } from '../../support/budget.ts';
+import { runCases } from '../../tools/testing/conformance/run-cases.ts';
 
 const nodes = ['b', 'c', 'd'];
 const outputs: Record<string, number> = {};

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { create, type BroadcastMessage } from 'quorate/clock/broadcast';
-import { Group } from './group.js';
+import { Group } from './group.ts';
 
 const isValue = (message: BroadcastMessage): boolean => message.type === 'value';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseMessage } from '../../../src/replication/broadcast/messages.js';
+import { parseMessage } from '../../../src/replication/broadcast/messages.ts';
 
 it.each([
   { type: 'missing', sender: 'a', first: 1, last: 2 },

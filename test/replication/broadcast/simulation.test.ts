@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { create, initialState, type BroadcastOutput, type CausalBroadcastMachine } from 'quorate/clock/broadcast';
 import type { NodeId } from 'quorate/core';
 import { InvariantViolation, simulate, type NemesisWeights } from 'quorate/testing';
-import { budget, FIRST_SEED } from '../../support/budget.js';
+import { budget, FIRST_SEED } from '../../support/budget.ts';
 
 const nodes = ['a', 'b', 'c', 'd'];
 

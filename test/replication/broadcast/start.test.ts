@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseMessage } from '../../../src/entries/clock/broadcast.js';
-import { Group } from './group.js';
+import { parseMessage } from '../../../src/entries/clock/broadcast.ts';
+import { Group } from './group.ts';
 
 const members = ['a', 'b', 'c'];
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createDivergenceChecks } from '../../../src/replication/consensus/leader-log/node/divergence-checks.js';
+import { createDivergenceChecks } from '../../../src/replication/consensus/leader-log/node/divergence-checks.ts';
 
 /** A snapshot up to 4 in term 2, entries 5 and 6 in term 3, and 7 to 9 in term 5. Committed up to 7. */
 const checks = createDivergenceChecks({

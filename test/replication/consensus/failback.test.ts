@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { RaftNode, type FollowerStatus, type RaftNodeOptions } from '../../../src/entries/raft.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { resolveFailback, runFailback } from '../../../src/replication/consensus/leader-log/node/failback.js';
-import { numberedLines, startLogCluster, write, type AnyNode, type Open } from '../log/log-cluster.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { RaftNode, type FollowerStatus, type RaftNodeOptions } from '../../../src/entries/raft.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { resolveFailback, runFailback } from '../../../src/replication/consensus/leader-log/node/failback.ts';
+import { numberedLines, startLogCluster, write, type AnyNode, type Open } from '../log/log-cluster.ts';
 
 it.each<[string, Open<AnyNode, RaftNodeOptions<string>>]>([
   ['Raft', (options) => RaftNode.open(options)],

@@ -1,5 +1,5 @@
-import type { EarlyMessage } from '../../../src/replication/consensus/leader-log/reorder-buffer.js';
-import { MAX_INFLIGHT_MESSAGES, type SendWindow } from '../../../src/replication/consensus/send-window.js';
+import type { EarlyMessage } from '../../../src/replication/consensus/leader-log/reorder-buffer.ts';
+import { MAX_INFLIGHT_MESSAGES, type SendWindow } from '../../../src/replication/consensus/send-window.ts';
 
 /**
  * The flow control of one start of a simulated server. A fifth of the seeds have none, which is the machines' default.

@@ -1,11 +1,11 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { intercept } from '../../io/requests/intercept.js';
-import { openOnStore } from '../../services/primary-backup/node-store.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { intercept } from '../../io/requests/intercept.ts';
+import { openOnStore } from '../../services/primary-backup/node-store.ts';
 import {
   line,
   Notebook,
@@ -14,7 +14,7 @@ import {
   write,
   type MemberOptions,
   type Open,
-} from '../log/log-cluster.js';
+} from '../log/log-cluster.ts';
 
 type Options = RaftNodeOptions<string>;
 type OpenNode = Open<RaftNode<string>, Options>;

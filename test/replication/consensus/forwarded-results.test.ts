@@ -1,14 +1,14 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError, type Outcome } from '../../../src/base/core/errors.js';
-import type { CallOptions } from '../../../src/io/requests/call-options.js';
-import { packResult, unpackResult } from '../../../src/replication/consensus/leader-log/forwarded-result.js';
-import { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.js';
-import { MAX_FORWARDED, type OnReceipt } from '../../../src/replication/consensus/leader-log/forwarding.js';
-import { ForwardedProposals } from '../../../src/replication/consensus/leader-log/node/forwarded-proposals.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { CountingClock } from '../../io/driver/counting-clock.js';
+import { QuorateError, type Outcome } from '../../../src/base/core/errors.ts';
+import type { CallOptions } from '../../../src/io/requests/call-options.ts';
+import { packResult, unpackResult } from '../../../src/replication/consensus/leader-log/forwarded-result.ts';
+import { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.ts';
+import { MAX_FORWARDED, type OnReceipt } from '../../../src/replication/consensus/leader-log/forwarding.ts';
+import { ForwardedProposals } from '../../../src/replication/consensus/leader-log/node/forwarded-proposals.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { CountingClock } from '../../io/driver/counting-clock.ts';
 
 const nextTask = () => new Promise(setImmediate);
 

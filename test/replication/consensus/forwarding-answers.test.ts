@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import type { DropReason } from '../../../src/base/core/transport.js';
-import { AnswerChannel, BatchedBody } from '../../../src/replication/consensus/leader-log/forwarding-answers.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { CountingClock } from '../../io/driver/counting-clock.js';
+import type { DropReason } from '../../../src/base/core/transport.ts';
+import { AnswerChannel, BatchedBody } from '../../../src/replication/consensus/leader-log/forwarding-answers.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { CountingClock } from '../../io/driver/counting-clock.ts';
 
 interface Message {
   readonly type: string;

@@ -1,12 +1,12 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { meaningOf } from '../../../src/base/core/error-meaning.js';
-import { OverloadedError, type QuorateError } from '../../../src/base/core/errors.js';
-import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
-import { RequestError } from '../../../src/io/requests/request.js';
-import { intercept } from '../../io/requests/intercept.js';
-import { line, numberedLines, startLogCluster, type MemberOptions } from '../log/log-cluster.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { meaningOf } from '../../../src/base/core/error-meaning.ts';
+import { OverloadedError, type QuorateError } from '../../../src/base/core/errors.ts';
+import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
+import { RequestError } from '../../../src/io/requests/request.ts';
+import { intercept } from '../../io/requests/intercept.ts';
+import { line, numberedLines, startLogCluster, type MemberOptions } from '../log/log-cluster.ts';
 
 type Options = RaftNodeOptions<string>;
 

@@ -1,12 +1,12 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError, TimeoutError } from '../../../src/base/core/errors.js';
-import type { DropReason } from '../../../src/base/core/transport.js';
-import { RequestError } from '../../../src/io/requests/request.js';
-import type { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.js';
-import { ForwardingQueue } from '../../../src/replication/consensus/leader-log/forwarding-queue.js';
-import type { OnReceipt } from '../../../src/replication/consensus/leader-log/forwarding.js';
-import { NotLeaderError } from '../../../src/replication/log/log-errors.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { QuorateError, TimeoutError } from '../../../src/base/core/errors.ts';
+import type { DropReason } from '../../../src/base/core/transport.ts';
+import { RequestError } from '../../../src/io/requests/request.ts';
+import type { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.ts';
+import { ForwardingQueue } from '../../../src/replication/consensus/leader-log/forwarding-queue.ts';
+import type { OnReceipt } from '../../../src/replication/consensus/leader-log/forwarding.ts';
+import { NotLeaderError } from '../../../src/replication/log/log-errors.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 /** Fills the initial window by itself. */
 const LARGE = new Uint8Array(300_000);

@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { ChannelListener } from '../../../src/base/core/transport.js';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { PositionedBody, withPositions } from '../../../src/replication/consensus/leader-log/forwarding-channel.js';
-import { Forwarding, type ForwardingHost } from '../../../src/replication/consensus/leader-log/forwarding.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import type { ChannelListener } from '../../../src/base/core/transport.ts';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { PositionedBody, withPositions } from '../../../src/replication/consensus/leader-log/forwarding-channel.ts';
+import { Forwarding, type ForwardingHost } from '../../../src/replication/consensus/leader-log/forwarding.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 const command = Uint8Array.of(1);
 const nextTask = () => new Promise(setImmediate);

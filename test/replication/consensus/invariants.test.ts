@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import * as primaryBackup from '../../../src/entries/primary-backup.js';
-import type { RaftState } from '../../../src/entries/raft.js';
-import { Driver } from '../../../src/io/driver/driver.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { seedsFor } from '../../support/budget.js';
-import { brokenInvariant } from '../broken-invariant.js';
-import { raftElectionMessages, RandomInputs, SMALL_LIMITS } from '../raft/random-inputs.js';
-import { entry, Server } from '../raft/script.js';
-import { namingSeed } from '../seeds.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import * as primaryBackup from '../../../src/entries/primary-backup.ts';
+import type { RaftState } from '../../../src/entries/raft.ts';
+import { Driver } from '../../../src/io/driver/driver.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { brokenInvariant } from '../broken-invariant.ts';
+import { raftElectionMessages, RandomInputs, SMALL_LIMITS } from '../raft/random-inputs.ts';
+import { entry, Server } from '../raft/script.ts';
+import { namingSeed } from '../seeds.ts';
 
 const follower = (): Server => new Server('a', { log: [1, 1, 1], term: 2, votedFor: 'b', committed: 2 });
 

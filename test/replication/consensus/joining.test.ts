@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isBeforeJoining, recordJoinPosition, existedAtJoin } from '../../../src/replication/consensus/joining.js';
+import { isBeforeJoining, recordJoinPosition, existedAtJoin } from '../../../src/replication/consensus/joining.ts';
 
 it.each([
   [11, 999, true, true],

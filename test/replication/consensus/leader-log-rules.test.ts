@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { canReach } from '../../../src/replication/consensus/leader-log/membership.js';
-import { configurationEntry, configurationOf, entries, Server } from '../raft/script.js';
+import { canReach } from '../../../src/replication/consensus/leader-log/membership.ts';
+import { configurationEntry, configurationOf, entries, Server } from '../raft/script.ts';
 
 it.each([
   [false, 'leader'],

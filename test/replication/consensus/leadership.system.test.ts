@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
-import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { budget } from '../../support/budget.js';
-import { line, numberedLines, startLogCluster, type MemberOptions } from '../log/log-cluster.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
+import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { budget } from '../../support/budget.ts';
+import { line, numberedLines, startLogCluster, type MemberOptions } from '../log/log-cluster.ts';
 
 type Options = RaftNodeOptions<string>;
 type Node = RaftNode<string> | ZabNode<string> | PrimaryBackupNode<string>;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { startLogCluster, write } from '../log/log-cluster.js';
+import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { startLogCluster, write } from '../log/log-cluster.ts';
 
 type Node = ReplicatedLog<string> & Pick<RaftNode<string>, 'changeMembers'>;
 type Options = LogNodeOptions<string>;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { LeadershipManager } from '../../../src/replication/consensus/leader-log/node/leadership.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { LeadershipManager } from '../../../src/replication/consensus/leader-log/node/leadership.ts';
 
 function setUp(settle = () => Promise.resolve()) {
   const state = { role: 'leader', currentTerm: 3 };

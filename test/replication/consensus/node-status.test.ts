@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { machineStatus, diagnosticsOf } from '../../../src/replication/consensus/leader-log/node/status.js';
+import { machineStatus, diagnosticsOf } from '../../../src/replication/consensus/leader-log/node/status.ts';
 
 const members = (ids: string) => [...ids].map((id) => ({ id, address: `${id}:1` }));
 const peer = (id: string, heardAt: number) => ({

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import type { Journal, JournalRecord, ReplayItem, ReplayOptions } from '../../../src/entries/core.js';
-import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { Notebook } from '../log/log-cluster.js';
-import { uncaughtDuring } from '../raft/node-cluster.js';
+import type { Journal, JournalRecord, ReplayItem, ReplayOptions } from '../../../src/entries/core.ts';
+import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { Notebook } from '../log/log-cluster.ts';
+import { uncaughtDuring } from '../raft/node-cluster.ts';
 
 interface Options {
   readonly journal?: Journal;

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import type { Configuration } from '../../../src/replication/consensus/leader-log/entry.js';
-import { RemovalWatch } from '../../../src/replication/consensus/leader-log/node/removal-watch.js';
+import type { Configuration } from '../../../src/replication/consensus/leader-log/entry.ts';
+import { RemovalWatch } from '../../../src/replication/consensus/leader-log/node/removal-watch.ts';
 
 const configurationOf = (ids: string) =>
   ({ voters: [...ids].map((id) => ({ id })), outgoing: [], learners: [] }) as unknown as Configuration;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { configurationOf, create, initialState } from '../../../src/entries/raft/core.js';
-import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
+import { configurationOf, create, initialState } from '../../../src/entries/raft/core.ts';
+import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.ts';
 
 const configuration = configurationOf(['a', 'b'].map((id) => ({ id, address: null })));
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import * as flow from '../../../src/replication/consensus/send-window.js';
+import * as flow from '../../../src/replication/consensus/send-window.ts';
 
 const OPTIONS = { ordered: false, electionTimeoutMs: 1000, maxInflightBytes: 8e6 };
 

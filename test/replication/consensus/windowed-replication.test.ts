@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Server, type ServerOptions, type StepResult } from '../raft/script.js';
+import { Server, type ServerOptions, type StepResult } from '../raft/script.ts';
 
 const TUNING = { electionTimeoutMs: 10_000, maxInflightBytes: 8e6 };
 

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { AppliedLog, type StateMachine } from '../../../src/entries/host.js';
+import { AppliedLog, type StateMachine } from '../../../src/entries/host.ts';
 
 interface Command {
   readonly type: 'command';

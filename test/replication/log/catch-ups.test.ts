@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { CatchUps } from '../../../src/replication/log/catch-ups.js';
-import type { ProtocolDiagnostics } from '../../../src/replication/log/problems.js';
+import { CatchUps } from '../../../src/replication/log/catch-ups.ts';
+import type { ProtocolDiagnostics } from '../../../src/replication/log/problems.ts';
 
 /**
  * Runs some checks. A check is the leader's snapshot index, and a letter for follower `b`, which is at index 20: it

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { Clock, NodeId } from '../../../src/entries/core.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { line, Notebook } from './log-cluster.js';
+import type { Clock, NodeId } from '../../../src/entries/core.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { line, Notebook } from './log-cluster.ts';
 
 describe.each([
   ['Raft', RaftNode],

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeId } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { CommitNotices, commitRoleOf } from '../../../src/replication/log/commit-notices.js';
-import { nextTurn } from '../../support/next-turn.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { CommitNotices, commitRoleOf } from '../../../src/replication/log/commit-notices.ts';
+import { nextTurn } from '../../support/next-turn.ts';
 
 /** A fake leader whose messages are strings such as "notice 1" or "append 2". */
 class Leader {

@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { createTransport, type CustomTransport } from '../../../src/entries/transport/custom.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { openOnStore } from '../../services/primary-backup/node-store.js';
-import { line, LogCluster, numberedLines, write } from './log-cluster.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { createTransport, type CustomTransport } from '../../../src/entries/transport/custom.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { openOnStore } from '../../services/primary-backup/node-store.ts';
+import { line, LogCluster, numberedLines, write } from './log-cluster.ts';
 
 type Options = LogNodeOptions<string> & {
   electionTimeoutMs?: number;

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { initialState } from '../../../src/entries/raft.js';
-import { DivergenceDetector } from '../../../src/replication/log/divergence-detector.js';
-import { createDivergenceChecks } from '../../../src/replication/consensus/leader-log/node/divergence-checks.js';
-import { replaySnapshot } from '../../../src/replication/consensus/leader-log/state.js';
-import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
-import { Server } from '../raft/script.js';
+import { initialState } from '../../../src/entries/raft.ts';
+import { DivergenceDetector } from '../../../src/replication/log/divergence-detector.ts';
+import { createDivergenceChecks } from '../../../src/replication/consensus/leader-log/node/divergence-checks.ts';
+import { replaySnapshot } from '../../../src/replication/consensus/leader-log/state.ts';
+import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.ts';
+import { Server } from '../raft/script.ts';
 
 it('a leader ignores stale replies when deciding whether to report `journal-reverted`', () => {
   const state = initialState({ id: 'a', seed: 1, incarnation: 1 });

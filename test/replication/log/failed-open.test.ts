@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { openOnStore } from '../../services/primary-backup/node-store.js';
-import { Notebook } from './log-cluster.js';
+import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { openOnStore } from '../../services/primary-backup/node-store.ts';
+import { Notebook } from './log-cluster.ts';
 
 type Open = (options: LogNodeOptions<string>) => Promise<ReplicatedLog<string>>;
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { Transport } from '../../../src/entries/core.js';
-import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { openOnStore } from '../../services/primary-backup/node-store.js';
-import { line, startLogCluster, write } from './log-cluster.js';
+import type { Transport } from '../../../src/entries/core.ts';
+import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { openOnStore } from '../../services/primary-backup/node-store.ts';
+import { line, startLogCluster, write } from './log-cluster.ts';
 
 type Options = LogNodeOptions<string>;
 type Open = (options: Options) => Promise<ReplicatedLog<string>>;

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import type { Journal, NodeId } from '../../../src/entries/core.js';
-import { newIdentity, type LogNodeOptions, type ReplicatedLog } from '../../../src/entries/host.js';
-import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { requireJournalOwner } from '../../../src/io/driver/group.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { line, Notebook, startLogCluster } from './log-cluster.js';
+import type { Journal, NodeId } from '../../../src/entries/core.ts';
+import { newIdentity, type LogNodeOptions, type ReplicatedLog } from '../../../src/entries/host.ts';
+import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { requireJournalOwner } from '../../../src/io/driver/group.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { line, Notebook, startLogCluster } from './log-cluster.ts';
 
 const members = { a: null, b: null, c: null };
 const stateMachine = { apply: () => [], snapshot: () => [], restore: () => {} };

@@ -4,13 +4,13 @@ import { join, resolve } from 'node:path';
 import { transformSync } from 'esbuild';
 import Sqlite from 'libsql';
 import { afterAll, describe, expect, it } from 'vitest';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { MemoryNetwork } from '../../../src/io/transport/memory.js';
-import type { StateMachine } from '../../../src/replication/log/state-machine.js';
-import { MultiPaxosNode } from '../../../src/replication/paxos/multi-paxos/node.js';
-import { RaftNode } from '../../../src/replication/raft/node.js';
-import { openSession } from '../../../src/replication/sessions/session.js';
-import { withSessions } from '../../../src/replication/sessions/with-sessions.js';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { MemoryNetwork } from '../../../src/io/transport/memory.ts';
+import type { StateMachine } from '../../../src/replication/log/state-machine.ts';
+import { MultiPaxosNode } from '../../../src/replication/paxos/multi-paxos/node.ts';
+import { RaftNode } from '../../../src/replication/raft/node.ts';
+import { openSession } from '../../../src/replication/sessions/session.ts';
+import { withSessions } from '../../../src/replication/sessions/with-sessions.ts';
 
 interface Stock extends StateMachine<string> {
   count(item: string): number;

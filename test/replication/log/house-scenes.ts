@@ -1,10 +1,10 @@
-import { systemClock, type Clock, type NodeId, type ReportOptions } from '../../../src/entries/core.js';
-import type { LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/entries/host.js';
-import type { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { Row, RowFixture, WaitCheck, BlockedCall } from '../../conventions/table.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { systemClock, type Clock, type NodeId, type ReportOptions } from '../../../src/entries/core.ts';
+import type { LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/entries/host.ts';
+import type { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import type { Row, RowFixture, WaitCheck, BlockedCall } from '../../conventions/table.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 /** The reason why the convention tests skip the components of a node. */
 export const PART = 'a part of nodes, made with all options of its node: see RaftNode';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { IdentityAnnouncer } from '../../../src/replication/log/identity-announcer.js';
+import { IdentityAnnouncer } from '../../../src/replication/log/identity-announcer.ts';
 
 it.each([
   [{ identity: 'j', introduced: true }, ['c j', 'd j', 'b j']],

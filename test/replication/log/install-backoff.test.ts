@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { InstallBackoff } from '../../../src/replication/log/install-backoff.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { InstallBackoff } from '../../../src/replication/log/install-backoff.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 /** Returns for how many election timeouts the member waits after each event. */
 function waitsAfter(events: readonly ('failed' | 'installed')[]): number[] {

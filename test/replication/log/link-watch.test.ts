@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LinkWatch } from '../../../src/replication/log/link-watch.js';
+import { LinkWatch } from '../../../src/replication/log/link-watch.ts';
 
 it('a link watch ignores the traffic of a server that got no heartbeat', () => {
   const links = new LinkWatch();

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { LogNodeOptions, MembershipChange } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { startLogCluster, write } from './log-cluster.js';
+import type { LogNodeOptions, MembershipChange } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { startLogCluster, write } from './log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly leaseReads?: boolean };
 type Node = RaftNode<string> | ZabNode<string> | MultiPaxosNode<string>;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { LivenessProbe } from '../../../src/replication/log/liveness-probe.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { LivenessProbe } from '../../../src/replication/log/liveness-probe.ts';
 
 it('`LivenessProbe` ignores duplicate replies and replies to heartbeats sent before the probe', async () => {
   const clock = new VirtualClock();

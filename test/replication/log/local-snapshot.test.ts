@@ -1,8 +1,8 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { LocalSnapshot } from '../../../src/replication/log/local-snapshot.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { LocalSnapshot } from '../../../src/replication/log/local-snapshot.ts';
 
 /** Creates a snapshot that yields one chunk after each delay, while commands are queued. */
 function snapshotWith(pausesMs: readonly number[]) {

@@ -1,11 +1,11 @@
 import { onTestFinished } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import type { JournalRecord, NodeId, Transport } from '../../../src/entries/core.js';
-import type { CommittedCommand, LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/entries/host.js';
-import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { CountingClock } from '../../io/driver/counting-clock.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import type { JournalRecord, NodeId, Transport } from '../../../src/entries/core.ts';
+import type { CommittedCommand, LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/entries/host.ts';
+import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { CountingClock } from '../../io/driver/counting-clock.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { refusedError } from '../../../src/replication/log/log-errors.js';
+import { refusedError } from '../../../src/replication/log/log-errors.ts';
 
 it.each([
   ['notLeader', 'not-leader', 'failed'],

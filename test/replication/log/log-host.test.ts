@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { NotReadyError, type LogNodeOptions } from '../../../src/entries/host.js';
-import { line, startLogCluster, write, type MemberOptions } from './log-cluster.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { NotReadyError, type LogNodeOptions } from '../../../src/entries/host.ts';
+import { line, startLogCluster, write, type MemberOptions } from './log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly stalledWriteMs?: number; readonly logMemoryBytes?: number };
 type Node = RaftNode<string> | MultiPaxosNode<string>;

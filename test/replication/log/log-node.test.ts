@@ -1,10 +1,10 @@
 import { expect, expectTypeOf, it } from 'vitest';
-import type { Log } from '../../../src/entries/core.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode, type AnyStateMachine, type LogNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
+import type { Log } from '../../../src/entries/core.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode, type AnyStateMachine, type LogNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
 
 function soleMember(log?: Log) {
   const stateMachine: AnyStateMachine<number> = { apply: (commands) => commands.map(({ data }) => data.length) };

@@ -1,15 +1,15 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openStoreReplica, openStoreReplicaOn } from '../../../src/entries/coordination/embedded.js';
-import type { LogNodeOptions } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { defineState, map, openReplica, openReplicaOn } from '../../../src/entries/state.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { line, Notebook, startLogCluster, type LogCluster, type MemberOptions } from './log-cluster.js';
+import { openStoreReplica, openStoreReplicaOn } from '../../../src/entries/coordination/embedded.ts';
+import type { LogNodeOptions } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { defineState, map, openReplica, openReplicaOn } from '../../../src/entries/state.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { line, Notebook, startLogCluster, type LogCluster, type MemberOptions } from './log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly leaseReads?: boolean };
 type Node = RaftNode<string> | ZabNode<string> | MultiPaxosNode<string>;

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { nextRandom, seedRandom } from '../../../src/base/core/random.js';
-import { snapshotConflicts, extendHistory, parseHistoryField } from '../../../src/replication/consensus/history.js';
+import { nextRandom, seedRandom } from '../../../src/base/core/random.ts';
+import { snapshotConflicts, extendHistory, parseHistoryField } from '../../../src/replication/consensus/history.ts';
 import {
   highestKnownCommit,
   restoreCommitMarker,
   takeCommitMarker,
-} from '../../../src/replication/consensus/leader-log/commit-marker.js';
-import { replay } from '../../../src/replication/consensus/leader-log/state.js';
-import { initialState } from '../../../src/replication/raft/state.js';
-import { seedsFor } from '../../support/budget.js';
-import { numberedLines, startLogCluster } from './log-cluster.js';
+} from '../../../src/replication/consensus/leader-log/commit-marker.ts';
+import { replay } from '../../../src/replication/consensus/leader-log/state.ts';
+import { initialState } from '../../../src/replication/raft/state.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { numberedLines, startLogCluster } from './log-cluster.ts';
 import {
   runDataLossScenario,
   commit,
@@ -17,7 +17,7 @@ import {
   type DataLossScenario,
   type Node,
   type Options,
-} from './lost-commits.js';
+} from './lost-commits.ts';
 
 describe.each(protocols)('%s', (_, open) => {
   it.each<[string, DataLossScenario]>([

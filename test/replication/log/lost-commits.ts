@@ -1,10 +1,10 @@
-import type { JournalRecord } from '../../../src/entries/core.js';
-import type { LogNodeOptions } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { line, numberedLines, startLogCluster, type LogCluster } from './log-cluster.js';
+import type { JournalRecord } from '../../../src/entries/core.ts';
+import type { LogNodeOptions } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { line, numberedLines, startLogCluster, type LogCluster } from './log-cluster.ts';
 
 export type Options = LogNodeOptions<string> & {
   readonly electionTimeoutMs?: number;

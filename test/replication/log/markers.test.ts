@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { decodeJoinPosition, recordJoinPosition } from '../../../src/replication/consensus/joining.js';
-import { acknowledgedMarker, clusterIdMarker, commitMarker } from '../../../src/replication/log/markers.js';
+import { decodeJoinPosition, recordJoinPosition } from '../../../src/replication/consensus/joining.ts';
+import { acknowledgedMarker, clusterIdMarker, commitMarker } from '../../../src/replication/log/markers.ts';
 
 it.each([
   ['$cluster-id', '-77', clusterIdMarker, { stamp: -77 }],

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemberChanges, type MemberChangesOptions } from '../../../src/replication/log/member-changes.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemberChanges, type MemberChangesOptions } from '../../../src/replication/log/member-changes.ts';
 
 const members = (ids: string) => [...ids].map((id) => ({ id, address: `${id}:1` }));
 const remove = (member: string) => ({ type: 'remove', member }) as const;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { parseAddress, type Transport } from '../../../src/entries/core.js';
-import { checkChange, checkMembers, setAddresses, withStrangers } from '../../../src/entries/host.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { nextMembers, parseMembership, targetOf } from '../../../src/replication/log/membership.js';
+import { parseAddress, type Transport } from '../../../src/entries/core.ts';
+import { checkChange, checkMembers, setAddresses, withStrangers } from '../../../src/entries/host.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { nextMembers, parseMembership, targetOf } from '../../../src/replication/log/membership.ts';
 
 /** Returns a transport for node `a` that requires `host:port` addresses, as TCP does. */
 function transport(): { transport: Transport; addresses: Record<string, string | null> } {

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MessageLimits } from '../../../src/replication/log/message-limits.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MessageLimits } from '../../../src/replication/log/message-limits.ts';
 
 const ENVELOPE = 4096;
 

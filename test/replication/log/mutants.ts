@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 const driver = 'test/io/driver/driver.test.ts';
 const channelDriver = 'test/io/driver/channel-driver.test.ts';

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { trySend, type Channel, type Transport } from '../../../src/base/core/transport.js';
-import type { LogNodeOptions } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { seedsFor } from '../../support/budget.js';
-import { line, startLogCluster, write, type LogCluster } from './log-cluster.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { trySend, type Channel, type Transport } from '../../../src/base/core/transport.ts';
+import type { LogNodeOptions } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { line, startLogCluster, write, type LogCluster } from './log-cluster.ts';
 
 type Options = LogNodeOptions<string> & {
   readonly trailingEntries?: number;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { onNodeFailure, notifyNodeFailure } from '../../../src/replication/log/node-failure.js';
+import { onNodeFailure, notifyNodeFailure } from '../../../src/replication/log/node-failure.ts';
 
 it("a node's failure notifies all of its listeners, and no listeners of other nodes", () => {
   const node = {};

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { internalsOf } from '../../../src/replication/log/node-internals.js';
+import { internalsOf } from '../../../src/replication/log/node-internals.ts';
 
 it("a node's internals are shared with its copies, and not with other nodes", () => {
   const node = {};

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { numberedLines, startLogCluster, write } from './log-cluster.js';
-import { protocols, revert, type Cluster, type Node, type Options } from './lost-commits.js';
+import { numberedLines, startLogCluster, write } from './log-cluster.ts';
+import { protocols, revert, type Cluster, type Node, type Options } from './lost-commits.ts';
 
 async function rejoin(cluster: Cluster, leader: Node, id: string): Promise<void> {
   await cluster.stop(id);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { ProblemWatch } from '../../../src/replication/log/problem-watch.js';
-import { stuckProblem } from '../../../src/replication/log/problems.js';
+import { ProblemWatch } from '../../../src/replication/log/problem-watch.ts';
+import { stuckProblem } from '../../../src/replication/log/problems.ts';
 
 /**
  * Returns a leader's problems after some checks. A check is the leader's snapshot index, and a letter for follower `b`:

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { PendingReads } from '../../../src/replication/log/pending-reads.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { PendingReads } from '../../../src/replication/log/pending-reads.ts';
 
 function openReads() {
   const clock = new VirtualClock();

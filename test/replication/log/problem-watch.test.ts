@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ProblemWatch } from '../../../src/replication/log/problem-watch.js';
+import { ProblemWatch } from '../../../src/replication/log/problem-watch.ts';
 
 const behind = (index: number, snapshotBytes: number) => ({ behind: [{ id: 'b', index, snapshotBytes }] });
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { failureProblem, findProblems } from '../../../src/replication/log/problems.js';
-import { NotReadyError } from '../../../src/replication/log/ready.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { failureProblem, findProblems } from '../../../src/replication/log/problems.ts';
+import { NotReadyError } from '../../../src/replication/log/ready.ts';
 
 const up = (id: string) => ({ id, address: id, connected: true });
 const down = (id: string, reason?: string) => ({ ...up(id), connected: false, problem: reason && { reason } });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { Proposals } from '../../../src/entries/host.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { Proposals } from '../../../src/entries/host.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 /** Wraps `Proposals`, with the test acting as the protocol machine. */
 class ProposalsHarness {

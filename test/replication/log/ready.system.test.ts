@@ -4,12 +4,12 @@ import {
   type LogNodeOptions,
   type LogNodeStatus,
   type ReplicatedLog,
-} from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { isThorough } from '../../support/budget.js';
-import { line, startLogCluster, type LogCluster, type MemberOptions } from './log-cluster.js';
+} from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { isThorough } from '../../support/budget.ts';
+import { line, startLogCluster, type LogCluster, type MemberOptions } from './log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly stalledWriteMs?: number };
 type Node = RaftNode<string> | ZabNode<string> | MultiPaxosNode<string>;

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { LogNodeOptions } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import type { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { registerIdentity, MAX_KNOWN_IDENTITIES } from '../../../src/replication/consensus/admission.js';
-import { openOnStore } from '../../services/primary-backup/node-store.js';
-import { numberedLines, startLogCluster, write, type LogCluster } from './log-cluster.js';
+import type { LogNodeOptions } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import type { PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { registerIdentity, MAX_KNOWN_IDENTITIES } from '../../../src/replication/consensus/admission.ts';
+import { openOnStore } from '../../services/primary-backup/node-store.ts';
+import { numberedLines, startLogCluster, write, type LogCluster } from './log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number };
 type Node = RaftNode<string> | ZabNode<string> | PrimaryBackupNode<string> | MultiPaxosNode<string>;

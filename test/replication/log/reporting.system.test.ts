@@ -1,16 +1,16 @@
 import { describe, expect, it, vi } from 'vitest';
-import { unlessAborted } from '../../../src/base/waiting/index.js';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { openRequests, type LogNodeOptions } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { openOnStore } from '../../services/primary-backup/node-store.js';
-import { memoryNodeOptions } from './house-scenes.js';
-import { line, numberedLines, Notebook, startLogCluster, write, type MemberOptions } from './log-cluster.js';
+import { unlessAborted } from '../../../src/base/waiting/index.ts';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { openRequests, type LogNodeOptions } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { openOnStore } from '../../services/primary-backup/node-store.ts';
+import { memoryNodeOptions } from './house-scenes.ts';
+import { line, numberedLines, Notebook, startLogCluster, write, type MemberOptions } from './log-cluster.ts';
 
 type Node = RaftNode<string>;
 type Options = LogNodeOptions<string> & { readonly trailingEntries?: number; readonly maxTrailingEntries?: number };

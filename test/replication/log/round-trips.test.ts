@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { roundNumber, RoundTrips } from '../../../src/replication/log/round-trips.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { roundNumber, RoundTrips } from '../../../src/replication/log/round-trips.ts';
 
 interface Heartbeat {
   readonly term: number;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SerialQueue } from '../../../src/replication/log/serial-queue.js';
+import { SerialQueue } from '../../../src/replication/log/serial-queue.ts';
 
 /** Returns a promise with its `resolve` and `reject` functions. */
 function deferred(): { promise: Promise<void>; resolve: () => void; reject: (error: unknown) => void } {

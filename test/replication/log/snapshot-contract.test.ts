@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { copiedChunks, restoreWhole } from '../../../src/replication/log/snapshot-contract.js';
+import { copiedChunks, restoreWhole } from '../../../src/replication/log/snapshot-contract.ts';
 
 /** Restores a snapshot with chunks of these sizes, and returns the number of warnings. */
 async function warningsOf(sizes: number[], restore: (chunks: AsyncIterable<Uint8Array>) => Promise<void>) {

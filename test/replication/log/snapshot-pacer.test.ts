@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock, type Clock } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { LocalSnapshot } from '../../../src/replication/log/local-snapshot.js';
-import { SnapshotPacer } from '../../../src/replication/log/snapshot-pacer.js';
+import { systemClock, type Clock } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { LocalSnapshot } from '../../../src/replication/log/local-snapshot.ts';
+import { SnapshotPacer } from '../../../src/replication/log/snapshot-pacer.ts';
 
 it.each([
   ['pauses once for each millisecond of work', [0.5, 0.5, 0.5, 0.5], [0, 2.5, 0, 2.5]],

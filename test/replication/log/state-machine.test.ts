@@ -1,15 +1,15 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import type { QuorateError } from '../../../src/entries/core.js';
-import type { LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/entries/host.js';
-import { plainCommand, withSessions } from '../../../src/entries/host/sessions.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { openOnStore } from '../../services/primary-backup/node-store.js';
+import type { QuorateError } from '../../../src/entries/core.ts';
+import type { LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/entries/host.ts';
+import { plainCommand, withSessions } from '../../../src/entries/host/sessions.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { openOnStore } from '../../services/primary-backup/node-store.ts';
 
 type Overrides = Readonly<Partial<Record<keyof StateMachine, unknown>>>;
 

@@ -1,6 +1,6 @@
 import { runInThisContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { returnsPlaceholder, ignoresArgument } from '../../../src/replication/log/stubs.js';
+import { returnsPlaceholder, ignoresArgument } from '../../../src/replication/log/stubs.ts';
 
 /** Compiles a method from a string, because the TypeScript compiler would rewrite its source. */
 const method = (source: string) => runInThisContext(`({ ${source} }).m`) as () => unknown;

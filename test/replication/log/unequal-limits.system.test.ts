@@ -1,12 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { NodeId } from '../../../src/entries/core.js';
-import type { LogNodeOptions, MembershipChange, ReplicatedLog } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { openOnStore } from '../../services/primary-backup/node-store.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { line, startLogCluster, write, type LogCluster } from './log-cluster.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import type { LogNodeOptions, MembershipChange, ReplicatedLog } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { openOnStore } from '../../services/primary-backup/node-store.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { line, startLogCluster, write, type LogCluster } from './log-cluster.ts';
 
 /** The message size options of the protocols. */
 interface Sizes {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { nextRandom, seedRandom } from '../../../src/entries/core.js';
-import { hashKey32 } from '../../../src/entries/hashing.js';
-import { create, type Member } from '../../../src/entries/membership.js';
-import { differenceOf, Digest, isDigest, bucketCountFor } from '../../../src/replication/membership/digest.js';
-import { MemberTable } from '../../../src/replication/membership/member-table.js';
-import { isLive } from '../../../src/replication/membership/member.js';
-import { memberOf, runOf, MembershipHarness } from './machine-harness.js';
+import { nextRandom, seedRandom } from '../../../src/entries/core.ts';
+import { hashKey32 } from '../../../src/entries/hashing.ts';
+import { create, type Member } from '../../../src/entries/membership.ts';
+import { differenceOf, Digest, isDigest, bucketCountFor } from '../../../src/replication/membership/digest.ts';
+import { MemberTable } from '../../../src/replication/membership/member-table.ts';
+import { isLive } from '../../../src/replication/membership/member.ts';
+import { memberOf, runOf, MembershipHarness } from './machine-harness.ts';
 
 const many = Array.from({ length: 1000 }, (_, i) => memberOf(`m${i}`));
 

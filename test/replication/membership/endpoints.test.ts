@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { RoundRobin } from '../../../src/entries/balancer.js';
-import { followEndpoints, HealthGate } from '../../../src/entries/balancer/layers.js';
-import { RendezvousHash } from '../../../src/entries/hashing.js';
-import { balancedFetch } from '../../../src/entries/http.js';
-import { memberEndpoints, memberHealth } from '../../../src/entries/membership.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { groupOf, member } from './members.js';
+import { RoundRobin } from '../../../src/entries/balancer.ts';
+import { followEndpoints, HealthGate } from '../../../src/entries/balancer/layers.ts';
+import { RendezvousHash } from '../../../src/entries/hashing.ts';
+import { balancedFetch } from '../../../src/entries/http.ts';
+import { memberEndpoints, memberHealth } from '../../../src/entries/membership.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { groupOf, member } from './members.ts';
 
 it('`followEndpoints` removes a member from a hash ring when the member leaves the group', async () => {
   const [a, b, c] = await groupOf('a', 'b', 'c');

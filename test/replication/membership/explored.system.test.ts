@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { exploreMachines } from '../../../src/entries/testing.js';
-import { budget } from '../../support/budget.js';
-import { membershipModel, twoSuspicions, type Bounds, type ScriptedEvent } from './explorer-model.js';
+import { exploreMachines } from '../../../src/entries/testing.ts';
+import { budget } from '../../support/budget.ts';
+import { membershipModel, twoSuspicions, type Bounds, type ScriptedEvent } from './explorer-model.ts';
 
 const two = ['a', 'b'];
 const three = ['a', 'b', 'c'];

@@ -1,5 +1,5 @@
-import { NOTHING, seedRandom, type Input, type Machine, type NodeId } from '../../../src/entries/core.js';
-import { parseGpid } from '../../../src/entries/id.js';
+import { NOTHING, seedRandom, type Input, type Machine, type NodeId } from '../../../src/entries/core.ts';
+import { parseGpid } from '../../../src/entries/id.ts';
 import {
   create,
   initialState,
@@ -9,8 +9,8 @@ import {
   type MembershipMessage,
   type MembershipOutput,
   type MembershipState,
-} from '../../../src/entries/membership.js';
-import type { Envelope, MachineModel, MachinesState } from '../../../src/entries/testing.js';
+} from '../../../src/entries/membership.ts';
+import type { Envelope, MachineModel, MachinesState } from '../../../src/entries/testing.ts';
 
 /**
  * A scripted event. `restarts`: a new process with empty state takes the name and joins. `restarts earlier`: the same,

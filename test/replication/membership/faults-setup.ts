@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { budget } from '../../support/budget.js';
-import { Group } from './group-simulation.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { budget } from '../../support/budget.ts';
+import { Group } from './group-simulation.ts';
 
 // Fixed seeds, because gossip reaches every member in time only with high probability.
 export const SEEDS = Array.from({ length: budget(1, 20) }, (_, i) => i + 1);

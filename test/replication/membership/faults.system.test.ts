@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { links, SEEDS, convergedGroup } from './faults-setup.js';
+import { links, SEEDS, convergedGroup } from './faults-setup.ts';
 
 describe.each(SEEDS)('a group, seed %i', (seed) => {
   it('merges automatically after a partition heals', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { isThorough } from '../../support/budget.js';
-import { Group } from './group-simulation.js';
-import { SEEDS, convergedGroup } from './faults-setup.js';
+import { isThorough } from '../../support/budget.ts';
+import { Group } from './group-simulation.ts';
+import { SEEDS, convergedGroup } from './faults-setup.ts';
 
 describe.each(SEEDS)('a group, seed %i', (seed) => {
   it.runIf(isThorough)('rarely declares a member failed under 30 % message loss', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { nextRandom, seedRandom } from '../../../src/entries/core.js';
-import { GossipQueue, type GossipItem } from '../../../src/replication/membership/gossip-queue.js';
+import { nextRandom, seedRandom } from '../../../src/entries/core.ts';
+import { GossipQueue, type GossipItem } from '../../../src/replication/membership/gossip-queue.ts';
 
 const LIMIT = 4;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { packMessage } from '../../../src/replication/membership/messages.js';
-import { memberOf, runOf, MembershipHarness } from './machine-harness.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { packMessage } from '../../../src/replication/membership/messages.ts';
+import { memberOf, runOf, MembershipHarness } from './machine-harness.ts';
 
 const names = Array.from({ length: 20 }, (_, i) => `m${i}`);
 const large = names.map((name, i) => memberOf(name, { metadata: { text: 'ü'.repeat(50 + 7 * i) } }));

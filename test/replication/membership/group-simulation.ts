@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { formatGpid, type Gpid } from '../../../src/entries/id.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { formatGpid, type Gpid } from '../../../src/entries/id.ts';
 import {
   create,
   initialState,
@@ -10,8 +10,8 @@ import {
   type MembershipMessage,
   type MembershipOutput,
   type MembershipState,
-} from '../../../src/entries/membership.js';
-import { Simulation, type SimulatedHost, type SimulationOptions } from '../../../src/entries/testing.js';
+} from '../../../src/entries/membership.ts';
+import { Simulation, type SimulatedHost, type SimulationOptions } from '../../../src/entries/testing.ts';
 
 type Host = SimulatedHost<MembershipCommand, never, MembershipState, Process, null>;
 

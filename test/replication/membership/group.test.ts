@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Group } from './group-simulation.js';
+import { Group } from './group-simulation.ts';
 
 describe('a group', () => {
   it('converges within 3 s, with no suspicions', () => {

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../src/entries/core.js';
+import type { NodeId } from '../../../src/entries/core.ts';
 import {
   create,
   initialState,
@@ -8,7 +8,7 @@ import {
   type MembershipMachineOptions,
   type MembershipMessage,
   type MembershipOutput,
-} from '../../../src/entries/membership.js';
+} from '../../../src/entries/membership.ts';
 
 /** Returns a run id (a formatted gpid) with this start time. */
 export function runOf(startTimeUs: number, pid = 1): string {

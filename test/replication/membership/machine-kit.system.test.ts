@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Input } from '../../../src/entries/core.js';
+import type { Input } from '../../../src/entries/core.ts';
 import {
   create,
   initialState,
@@ -9,10 +9,10 @@ import {
   type MembershipMessage,
   type MembershipOutput,
   type MembershipState,
-} from '../../../src/entries/membership.js';
-import { machineCases, type MachineSetup } from '../../../src/entries/testing.js';
-import { budget } from '../../support/budget.js';
-import { runCases } from '../../tools/testing/conformance/run-cases.js';
+} from '../../../src/entries/membership.ts';
+import { machineCases, type MachineSetup } from '../../../src/entries/testing.ts';
+import { budget } from '../../support/budget.ts';
+import { runCases } from '../../tools/testing/conformance/run-cases.ts';
 
 type MembershipInput = Input<MembershipMessage, MembershipCommand>;
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { create } from '../../../src/entries/membership.js';
-import { eventAt, memberOf, NO_GOSSIP, runOf, MembershipHarness } from './machine-harness.js';
+import { create } from '../../../src/entries/membership.ts';
+import { eventAt, memberOf, NO_GOSSIP, runOf, MembershipHarness } from './machine-harness.ts';
 
 it('a membership machine restored from saved state behaves like the original machine', () => {
   const solo = new MembershipHarness().meet(...['a', 'b', 'c', 'd'].map((name) => memberOf(name)));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { create, type GroupEvent } from '../../../src/entries/membership.js';
-import { resolveOptions } from '../../../src/replication/membership/options.js';
-import { memberOf, NO_GOSSIP, runOf, MembershipHarness } from './machine-harness.js';
+import { create, type GroupEvent } from '../../../src/entries/membership.ts';
+import { resolveOptions } from '../../../src/replication/membership/options.ts';
+import { memberOf, NO_GOSSIP, runOf, MembershipHarness } from './machine-harness.ts';
 
 const noGossip = { updates: [], events: [] };
 const namesake = memberOf('self', { run: runOf(200), address: 'other:1' });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { hasValidStartTime, isNewerRun, startTimeOf } from '../../../src/replication/membership/member.js';
-import { memberOf, runOf, MembershipHarness } from './machine-harness.js';
+import { hasValidStartTime, isNewerRun, startTimeOf } from '../../../src/replication/membership/member.ts';
+import { memberOf, runOf, MembershipHarness } from './machine-harness.ts';
 
 /** Returns the numbers around each limit, plus strings that are not decimal numbers. */
 function around(...limits: number[]): string[] {

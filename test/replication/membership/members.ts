@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { onTestFinished } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { Membership, type MembershipOptions } from '../../../src/entries/membership.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { Membership, type MembershipOptions } from '../../../src/entries/membership.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 
 let started = 0;
 

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { groupOf, member } from './members.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { groupOf, member } from './members.ts';
 
 describe('members of a group', () => {
   it('emit `joined` and `left` when a peer joins and leaves', async () => {

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { packMessage, parseMessage, type MembershipMessage } from '../../../src/entries/membership.js';
-import { eventBytes, MESSAGE_BYTES, updateBytes } from '../../../src/replication/membership/messages.js';
-import { budget } from '../../support/budget.js';
-import { eventAt, memberOf, runOf, MembershipHarness } from './machine-harness.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { packMessage, parseMessage, type MembershipMessage } from '../../../src/entries/membership.ts';
+import { eventBytes, MESSAGE_BYTES, updateBytes } from '../../../src/replication/membership/messages.ts';
+import { budget } from '../../support/budget.ts';
+import { eventAt, memberOf, runOf, MembershipHarness } from './machine-harness.ts';
 
 const event = { name: 'é', body: new Uint8Array([1]), origin: 'b', run: runOf(1), time: 3, relays: 2 };
 const updates = [

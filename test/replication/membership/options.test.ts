@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { resolveOptions } from '../../../src/replication/membership/options.js';
+import { resolveOptions } from '../../../src/replication/membership/options.ts';
 
 const self = { name: 'a', seed: 1, gpid: { ip: '10.0.0.1', port: 1, startTimeUs: 1, pid: 1 } };
 

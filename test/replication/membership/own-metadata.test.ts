@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { OwnMetadata } from '../../../src/replication/membership/own-metadata.js';
-import { MembershipHarness } from './machine-harness.js';
+import { OwnMetadata } from '../../../src/replication/membership/own-metadata.ts';
+import { MembershipHarness } from './machine-harness.ts';
 
 it('`OwnMetadata` keeps `withEntry` values out of the base metadata on a read-modify-write', () => {
   const own = new OwnMetadata({ zone: 'x', role: 'plain' }).withEntry('role', 'web').withEntry('port', '80');

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { mean, quantile, sum } from '../../../bench/membership/figures.js';
-import { blockRepeatedly, blockOnce, configurations, lifeguard } from '../../../bench/membership/lifeguard.js';
-import type { Configuration } from '../../../bench/membership/lifeguard.js';
-import * as serf from '../../../bench/membership/serf.js';
-import * as swim from '../../../bench/membership/swim.js';
-import { budget } from '../../support/budget.js';
+import { mean, quantile, sum } from '../../../bench/membership/figures.ts';
+import { blockRepeatedly, blockOnce, configurations, lifeguard } from '../../../bench/membership/lifeguard.ts';
+import type { Configuration } from '../../../bench/membership/lifeguard.ts';
+import * as serf from '../../../bench/membership/serf.ts';
+import * as swim from '../../../bench/membership/swim.ts';
+import { budget } from '../../support/budget.ts';
 
 function runs<Run>(count: number, run: (seed: number) => Run): Run[] {
   return Array.from({ length: count }, (_, i) => run(i + 1));

@@ -1,14 +1,14 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { inspect } from '../../../src/entries/inspect.js';
+import { inspect } from '../../../src/entries/inspect.ts';
 import {
   Distances,
   memberEndpoints,
   memberHealth,
   Membership,
   type MembershipOptions,
-} from '../../../src/entries/membership.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+} from '../../../src/entries/membership.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 /** Members on a virtual clock. */
 class TestGroup extends VirtualTime {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { GroupEvent } from '../../../src/entries/membership.js';
-import { MAX_INCARNATION } from '../../../src/replication/membership/member.js';
-import { suspicionMs, suspicionTimes } from '../../../src/replication/membership/suspicion.js';
-import { memberOf, runOf, MembershipHarness } from './machine-harness.js';
+import type { GroupEvent } from '../../../src/entries/membership.ts';
+import { MAX_INCARNATION } from '../../../src/replication/membership/member.ts';
+import { suspicionMs, suspicionTimes } from '../../../src/replication/membership/suspicion.ts';
+import { memberOf, runOf, MembershipHarness } from './machine-harness.ts';
 
 const others = ['b', 'c', 'd', 'e', 'f', 'g'].map((name) => memberOf(name));
 

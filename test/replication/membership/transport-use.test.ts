@@ -1,14 +1,14 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { InvalidOptionError } from '../../../src/entries/core.js';
+import { InvalidOptionError } from '../../../src/entries/core.ts';
 import {
   Membership,
   packMessage,
   type Member,
   type MembershipMessage,
   type MembershipOptions,
-} from '../../../src/entries/membership.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { memberOf, runOf } from './machine-harness.js';
+} from '../../../src/entries/membership.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { memberOf, runOf } from './machine-harness.ts';
 
 /** Member a on a mock transport, whose messages all come from b. */
 function start(options: Partial<MembershipOptions> = {}, address: string | null = 'a:1') {

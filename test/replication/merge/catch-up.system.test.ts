@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { copyContext, emptyContext } from '../../../src/entries/clock.js';
-import { seededRandom } from '../../../src/entries/core.js';
-import { MergeState, set } from '../../../src/entries/merge.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MAX_EARLY_BYTES, MAX_EARLY_DELTAS } from '../../../src/replication/merge/replica/early-deltas.js';
-import { encodeRecords, replayInto } from '../../../src/replication/merge/replica/records.js';
-import { MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.js';
-import { IncomingTransfers, OutgoingTransfers } from '../../../src/replication/merge/replica/transfers.js';
-import { budget } from '../../support/budget.js';
-import { Group } from './group.js';
+import { copyContext, emptyContext } from '../../../src/entries/clock.ts';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { MergeState, set } from '../../../src/entries/merge.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MAX_EARLY_BYTES, MAX_EARLY_DELTAS } from '../../../src/replication/merge/replica/early-deltas.ts';
+import { encodeRecords, replayInto } from '../../../src/replication/merge/replica/records.ts';
+import { MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.ts';
+import { IncomingTransfers, OutgoingTransfers } from '../../../src/replication/merge/replica/transfers.ts';
+import { budget } from '../../support/budget.ts';
+import { Group } from './group.ts';
 
 const newState = (id: string): MergeState<{ tags: ReturnType<typeof set<number>> }> =>
   new MergeState({ tags: set<number>() }, { id, random: seededRandom(1) });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { RestartingGroup } from './restarting-group.js';
+import { RestartingGroup } from './restarting-group.ts';
 
 async function watchCounter() {
   const group = new RestartingGroup('a');

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { isEmpty } from '../../../src/replication/merge/events.js';
-import { encodeRecords, replayInto } from '../../../src/replication/merge/replica/records.js';
-import { MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.js';
-import { MergeStore } from '../../../src/replication/merge/store.js';
+import { isEmpty } from '../../../src/replication/merge/events.ts';
+import { encodeRecords, replayInto } from '../../../src/replication/merge/replica/records.ts';
+import { MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.ts';
+import { MergeStore } from '../../../src/replication/merge/store.ts';
 
 /** Creates a store with three actors of 500 events each. Only the values at `counts` remain, merged in that order. */
 function storeWith(counts: readonly number[]): MergeStore {

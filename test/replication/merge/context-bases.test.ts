@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { addDots, emptyContext, encodeContext } from '../../../src/base/clock/context.js';
-import { ContextBases } from '../../../src/replication/merge/replica/context-bases.js';
+import { addDots, emptyContext, encodeContext } from '../../../src/base/clock/context.ts';
+import { ContextBases } from '../../../src/replication/merge/replica/context-bases.ts';
 
 function comparisonOf(runs: number) {
   const context = emptyContext();

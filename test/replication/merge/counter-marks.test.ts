@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/base/codec/messagepack.js';
-import { CounterTombstones } from '../../../src/replication/merge/replica/counter-marks.js';
-import { MergeStore, type Path } from '../../../src/replication/merge/store.js';
+import { messagePackCodec } from '../../../src/base/codec/messagepack.ts';
+import { CounterTombstones } from '../../../src/replication/merge/replica/counter-marks.ts';
+import { MergeStore, type Path } from '../../../src/replication/merge/store.ts';
 
 /** The store of the run `own`, with a map of counters `likes`, and a field `title` of another type. */
 function setUp() {

@@ -1,9 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { MergeState } from '../../../src/entries/merge.js';
-import { checkHistory, current, RestartingGroup } from './restarting-group.js';
-import { checkAllOrders } from './takeover-model.js';
+import { MergeState } from '../../../src/entries/merge.ts';
+import { checkHistory, current, RestartingGroup } from './restarting-group.ts';
+import { checkAllOrders } from './takeover-model.ts';
 
 /** Set `DEPLOYS=365` for a year of daily deploys. Each takes several seconds. */
 const DEPLOYS = Number(process.env['DEPLOYS'] ?? 30);

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { encodeContext } from '../../../src/base/clock/context.js';
-import { decodePeerContext } from '../../../src/replication/merge/replica/peer-context.js';
-import { absorbSubtotals } from '../../../src/replication/merge/types/counter.js';
-import { Site } from '../../../src/replication/merge/types/type.js';
-import { checkHistory, RestartingGroup } from './restarting-group.js';
-import { checkAllOrders, startRun } from './takeover-model.js';
+import { encodeContext } from '../../../src/base/clock/context.ts';
+import { decodePeerContext } from '../../../src/replication/merge/replica/peer-context.ts';
+import { absorbSubtotals } from '../../../src/replication/merge/types/counter.ts';
+import { Site } from '../../../src/replication/merge/types/type.ts';
+import { checkHistory, RestartingGroup } from './restarting-group.ts';
+import { checkAllOrders, startRun } from './takeover-model.ts';
 
 async function deploy(group: RestartingGroup, ids = group.ids): Promise<number> {
   for (const id of ids) {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { counter, map, MergeState } from '../../../src/entries/merge.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { counter, map, MergeState } from '../../../src/entries/merge.ts';
 
 function replica(id: string) {
   const state = new MergeState({ counts: map(counter()) }, { id, random: () => 0 });

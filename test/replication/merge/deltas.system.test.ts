@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { counter, map, MergeState, register, set } from '../../../src/entries/merge.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { budget } from '../../support/budget.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { counter, map, MergeState, register, set } from '../../../src/entries/merge.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { budget } from '../../support/budget.ts';
 
 const shape = { tags: set<number>(), title: register<number>(), counts: map(counter()) };
 const random = seededRandom(2);

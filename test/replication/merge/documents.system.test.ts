@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { document, MergeState, type MergeUpdates } from '../../../src/entries/merge.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { document, MergeState, type MergeUpdates } from '../../../src/entries/merge.ts';
 
 const random = seededRandom(5);
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { document, MergeState } from '../../../src/entries/merge.js';
+import { document, MergeState } from '../../../src/entries/merge.ts';
 
 /** Writes updates of the given sizes. Returns the document's size, and the sizes of each compaction's inputs. */
 function write(sizes: readonly number[]) {

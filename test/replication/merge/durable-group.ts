@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { Group, type Replica } from './group.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { Group, type Replica } from './group.ts';
 
 export const HOUR_MS = 3_600_000;
 

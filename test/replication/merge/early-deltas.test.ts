@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { addDots, emptyContext, type CausalContext } from '../../../src/base/clock/context.js';
-import { without } from '../../../src/replication/merge/events.js';
+import { addDots, emptyContext, type CausalContext } from '../../../src/base/clock/context.ts';
+import { without } from '../../../src/replication/merge/events.ts';
 import {
   EarlyDeltas,
   MAX_EARLY_DELTAS,
   MAX_EARLY_RANGES,
-} from '../../../src/replication/merge/replica/early-deltas.js';
+} from '../../../src/replication/merge/replica/early-deltas.ts';
 
 /** Sets up `EarlyDeltas`, with each delta represented by an event number of a single actor. */
 function setup() {

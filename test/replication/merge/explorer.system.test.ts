@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import { newestCount } from '../../../src/entries/clock.js';
-import { seedRandom, type Input, type Machine, type NodeId } from '../../../src/entries/core.js';
-import { MergeState, set } from '../../../src/entries/merge.js';
-import { exploreMachines, formatPath, VirtualClock, type ExploreResult } from '../../../src/entries/testing.js';
-import { decodeDelta, encodeDelta } from '../../../src/replication/merge/delta-codec.js';
+import { newestCount } from '../../../src/entries/clock.ts';
+import { seedRandom, type Input, type Machine, type NodeId } from '../../../src/entries/core.ts';
+import { MergeState, set } from '../../../src/entries/merge.ts';
+import { exploreMachines, formatPath, VirtualClock, type ExploreResult } from '../../../src/entries/testing.ts';
+import { decodeDelta, encodeDelta } from '../../../src/replication/merge/delta-codec.ts';
 import {
   initialMergeState,
   MergeMachine,
   type MergeCommand,
   type MergeMachineState,
   type MergeOutput,
-} from '../../../src/replication/merge/replica/machine.js';
-import type { MergeMessage } from '../../../src/replication/merge/replica/messages.js';
-import { MergeStore, type Delta } from '../../../src/replication/merge/store.js';
-import { budget } from '../../support/budget.js';
+} from '../../../src/replication/merge/replica/machine.ts';
+import type { MergeMessage } from '../../../src/replication/merge/replica/messages.ts';
+import { MergeStore, type Delta } from '../../../src/replication/merge/store.ts';
+import { budget } from '../../support/budget.ts';
 
 const nodes = ['a', 'b'];
 const shape = { tags: set() };

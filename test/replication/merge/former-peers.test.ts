@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { emptyContext, encodeContext } from '../../../src/base/clock/context.js';
-import { seedRandom } from '../../../src/base/core/random.js';
-import { initialMergeState, MergeMachine } from '../../../src/replication/merge/replica/machine.js';
-import { MergeStore } from '../../../src/replication/merge/store.js';
+import { emptyContext, encodeContext } from '../../../src/base/clock/context.ts';
+import { seedRandom } from '../../../src/base/core/random.ts';
+import { initialMergeState, MergeMachine } from '../../../src/replication/merge/replica/machine.ts';
+import { MergeStore } from '../../../src/replication/merge/store.ts';
 
 it('a replica answers only the 10,000 most recently removed peers', () => {
   const peers = Array.from({ length: 10_001 }, (_, n) => `p${n}`);

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
-import { Session, SessionReplica } from '../../../src/entries/session-token.js';
-import { textOf } from './group.js';
-import { HOUR_MS, DurableGroup } from './durable-group.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { encodeDelta } from '../../../src/replication/merge/delta-codec.ts';
+import { Session, SessionReplica } from '../../../src/entries/session-token.ts';
+import { textOf } from './group.ts';
+import { HOUR_MS, DurableGroup } from './durable-group.ts';
 
 describe('garbage collection of CRDT metadata', () => {
   it('lets a member converge after being offline for hours', async () => {

@@ -1,10 +1,10 @@
-import { seededRandom, type Channel, type NodeId, type Transport } from '../../../src/entries/core.js';
-import { counter, map, register, set } from '../../../src/entries/merge.js';
-import { openMergeReplica, type MergeReplica, type MergeReplicaOptions } from '../../../src/entries/merge/replica.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { MergeMessage } from '../../../src/replication/merge/replica/messages.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { sorted } from './naive.js';
+import { seededRandom, type Channel, type NodeId, type Transport } from '../../../src/entries/core.ts';
+import { counter, map, register, set } from '../../../src/entries/merge.ts';
+import { openMergeReplica, type MergeReplica, type MergeReplicaOptions } from '../../../src/entries/merge/replica.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import type { MergeMessage } from '../../../src/replication/merge/replica/messages.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { sorted } from './naive.ts';
 
 const shape = { tags: set<string | number>(), title: register<string>(), counts: map(counter()) };
 type Options = Partial<MergeReplicaOptions<typeof shape>>;

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { map, register } from '../../../src/entries/merge.js';
-import { openMergeReplica } from '../../../src/entries/merge/replica.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { Group, textOf } from './group.js';
+import { map, register } from '../../../src/entries/merge.ts';
+import { openMergeReplica } from '../../../src/entries/merge/replica.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { Group, textOf } from './group.ts';
 
 it('a replica restores a multi-chunk checkpoint and later changes, only for its own group', async () => {
   const group = new Group();

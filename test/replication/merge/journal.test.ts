@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { counter, MergeState, register } from '../../../src/entries/merge.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { Group } from './group.js';
+import { counter, MergeState, register } from '../../../src/entries/merge.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { Group } from './group.ts';
 
 describe('a replica with a journal', () => {
   it('stops, rejects a pending flush and calls `onError` when the journal fails', async () => {

@@ -1,6 +1,6 @@
 import { describe, it } from 'vitest';
-import { seedsFor } from '../../support/budget.js';
-import { compareWithModel } from './model-comparison.js';
+import { seedsFor } from '../../support/budget.ts';
+import { compareWithModel } from './model-comparison.ts';
 
 describe('CRDT states', () => {
   it('match a naive reference model, and encode identically once fully merged', () => {

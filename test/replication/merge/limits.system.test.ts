@@ -1,23 +1,23 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { emptyContext, encodeContext, type CausalContext } from '../../../src/entries/clock.js';
-import { seededRandom, type QuorateError } from '../../../src/entries/core.js';
-import { MergeState, set } from '../../../src/entries/merge.js';
-import { SessionReplica } from '../../../src/entries/session-token.js';
-import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
-import { EarlyDeltas, MAX_EARLY_RANGES } from '../../../src/replication/merge/replica/early-deltas.js';
-import { ForgottenRuns } from '../../../src/replication/merge/replica/forgotten-runs.js';
-import type { MergeMessage, TransferPart } from '../../../src/replication/merge/replica/messages.js';
-import { ACTORS_PER_RANGE, MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.js';
+import { emptyContext, encodeContext, type CausalContext } from '../../../src/entries/clock.ts';
+import { seededRandom, type QuorateError } from '../../../src/entries/core.ts';
+import { MergeState, set } from '../../../src/entries/merge.ts';
+import { SessionReplica } from '../../../src/entries/session-token.ts';
+import { encodeDelta } from '../../../src/replication/merge/delta-codec.ts';
+import { EarlyDeltas, MAX_EARLY_RANGES } from '../../../src/replication/merge/replica/early-deltas.ts';
+import { ForgottenRuns } from '../../../src/replication/merge/replica/forgotten-runs.ts';
+import type { MergeMessage, TransferPart } from '../../../src/replication/merge/replica/messages.ts';
+import { ACTORS_PER_RANGE, MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.ts';
 import {
   IncomingTransfers,
   MAX_RESUME_POINTS,
   OutgoingTransfers,
   PART_OVERHEAD_BYTES,
   DROPPED_BACKOFF_MS,
-} from '../../../src/replication/merge/replica/transfers.js';
-import { RETIREMENTS } from '../../../src/replication/merge/retired.js';
-import { MAX_FORGOTTEN, MergeStore } from '../../../src/replication/merge/store.js';
-import { Group, type Replica } from './group.js';
+} from '../../../src/replication/merge/replica/transfers.ts';
+import { RETIREMENTS } from '../../../src/replication/merge/retired.ts';
+import { MAX_FORGOTTEN, MergeStore } from '../../../src/replication/merge/store.ts';
+import { Group, type Replica } from './group.ts';
 
 const NO_CHANGES = encodeDelta({ context: emptyContext(), entries: [] });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { DurableGroup, HOUR_MS } from './durable-group.js';
+import { DurableGroup, HOUR_MS } from './durable-group.ts';
 
 const ids = ['a', 'b', 'c'];
 

@@ -1,14 +1,14 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { seededRandom } from '../../../src/entries/core.js';
-import { counter, document, MergeState, register, set } from '../../../src/entries/merge.js';
-import { openMergeReplica } from '../../../src/entries/merge/replica.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { Group } from './group.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { counter, document, MergeState, register, set } from '../../../src/entries/merge.ts';
+import { openMergeReplica } from '../../../src/entries/merge/replica.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { Group } from './group.ts';
 
 beforeEach(resetWarnings);
 

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import { emptyContext, encodeContext } from '../../../src/base/clock/context.js';
-import { seedRandom } from '../../../src/base/core/random.js';
-import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
-import { beginComparison } from '../../../src/replication/merge/ranges/compare.js';
-import { RangeSet } from '../../../src/replication/merge/ranges/range-set.js';
-import { initialMergeState, MergeMachine, type MergeCommand } from '../../../src/replication/merge/replica/machine.js';
-import type { MergeMessage } from '../../../src/replication/merge/replica/messages.js';
-import { isFreshRecord, encodeRecords } from '../../../src/replication/merge/replica/records.js';
-import { MergeStore } from '../../../src/replication/merge/store.js';
+import { emptyContext, encodeContext } from '../../../src/base/clock/context.ts';
+import { seedRandom } from '../../../src/base/core/random.ts';
+import { encodeDelta } from '../../../src/replication/merge/delta-codec.ts';
+import { beginComparison } from '../../../src/replication/merge/ranges/compare.ts';
+import { RangeSet } from '../../../src/replication/merge/ranges/range-set.ts';
+import { initialMergeState, MergeMachine, type MergeCommand } from '../../../src/replication/merge/replica/machine.ts';
+import type { MergeMessage } from '../../../src/replication/merge/replica/messages.ts';
+import { isFreshRecord, encodeRecords } from '../../../src/replication/merge/replica/records.ts';
+import { MergeStore } from '../../../src/replication/merge/store.ts';
 
 const run = 'b~00000001';
 const delta = { context: { vector: { [run]: 1 }, beyond: {} }, entries: [] };

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseMergeMessage } from '../../../src/replication/merge/replica/messages.js';
+import { parseMergeMessage } from '../../../src/replication/merge/replica/messages.ts';
 
 const bytes = Uint8Array.of(1);
 const compare = { type: 'compare', context: bytes, ranges: bytes };

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { counter, map, MergeState, multiRegister, register, set } from '../../../src/entries/merge.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { NaiveReplica, sorted, type Operation } from './naive.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { counter, map, MergeState, multiRegister, register, set } from '../../../src/entries/merge.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { NaiveReplica, sorted, type Operation } from './naive.ts';
 
 const shape = {
   tags: set(),

@@ -1,4 +1,4 @@
-import type { Key } from '../../../src/entries/core.js';
+import type { Key } from '../../../src/entries/core.ts';
 
 /**
  * An operation in the reference model: the value written at a path, and the operations that its author had seen there.

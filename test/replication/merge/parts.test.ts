@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
-import { encodeRecords, replayInto } from '../../../src/replication/merge/replica/records.js';
-import { IncomingTransfers } from '../../../src/replication/merge/replica/transfers.js';
-import { MergeStore, type Delta } from '../../../src/replication/merge/store.js';
+import { encodeDelta } from '../../../src/replication/merge/delta-codec.ts';
+import { encodeRecords, replayInto } from '../../../src/replication/merge/replica/records.ts';
+import { IncomingTransfers } from '../../../src/replication/merge/replica/transfers.ts';
+import { MergeStore, type Delta } from '../../../src/replication/merge/store.ts';
 
 function deltaOf(actor: string): Delta {
   const store = new MergeStore();

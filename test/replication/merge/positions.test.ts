@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Positions } from '../../../src/replication/merge/replica/positions.js';
-import { RETIREMENTS } from '../../../src/replication/merge/retired.js';
-import { MergeStore } from '../../../src/replication/merge/store.js';
+import { Positions } from '../../../src/replication/merge/replica/positions.ts';
+import { RETIREMENTS } from '../../../src/replication/merge/retired.ts';
+import { MergeStore } from '../../../src/replication/merge/store.ts';
 
 /** The positions of the run `own` in the group `g`, after one event of each of `writers`. */
 function setUp(writers: readonly string[]) {

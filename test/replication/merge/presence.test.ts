@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { JoinLeaveTracker } from '../../../src/replication/merge/replica/presence.js';
-import { MergeStore } from '../../../src/replication/merge/store.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { JoinLeaveTracker } from '../../../src/replication/merge/replica/presence.ts';
+import { MergeStore } from '../../../src/replication/merge/store.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 const events = (vector: Record<string, number> = {}) => ({ vector, beyond: {} });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import * as problems from '../../../src/replication/merge/replica/problems.js';
+import * as problems from '../../../src/replication/merge/replica/problems.ts';
 
 it.each([
   ['a dropped transfer', 'too-large', problems.droppedTransferError('east', 1)],

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Session, SessionReplica } from '../../../src/entries/session-token.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { budget, seedsFor } from '../../support/budget.js';
-import { Group, textOf, type Replica } from './group.js';
+import { Session, SessionReplica } from '../../../src/entries/session-token.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { budget, seedsFor } from '../../support/budget.ts';
+import { Group, textOf, type Replica } from './group.ts';
 
 describe('CRDT replicas', () => {
   it('push each change to their peers immediately', async () => {

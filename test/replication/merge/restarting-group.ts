@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { seededRandom, type JournalRecord } from '../../../src/entries/core.js';
-import { counter, map } from '../../../src/entries/merge.js';
-import { openMergeReplica, type MergeReplica } from '../../../src/entries/merge/replica.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { createTransport } from '../../../src/entries/transport/custom.js';
+import { seededRandom, type JournalRecord } from '../../../src/entries/core.ts';
+import { counter, map } from '../../../src/entries/merge.ts';
+import { openMergeReplica, type MergeReplica } from '../../../src/entries/merge/replica.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { createTransport } from '../../../src/entries/transport/custom.ts';
 
 export const current = { openMergeReplica, shape: { counts: map(counter()) } };
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { encodeVector } from '../../../src/base/clock/vector.js';
-import { ForgottenRuns } from '../../../src/replication/merge/replica/forgotten-runs.js';
-import { neededRetirements, retiredRuns } from '../../../src/replication/merge/retired.js';
-import { MAX_FORGOTTEN, MergeStore } from '../../../src/replication/merge/store.js';
+import { encodeVector } from '../../../src/base/clock/vector.ts';
+import { ForgottenRuns } from '../../../src/replication/merge/replica/forgotten-runs.ts';
+import { neededRetirements, retiredRuns } from '../../../src/replication/merge/retired.ts';
+import { MAX_FORGOTTEN, MergeStore } from '../../../src/replication/merge/store.ts';
 
 const peers = ['b', 'c', 'd'];
 const own = 'a~00000002';

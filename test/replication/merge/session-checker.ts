@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
-import { isQuorateError, type NodeId } from '../../../src/entries/core.js';
-import { parseToken, Session, SessionReplica } from '../../../src/entries/session-token.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { Group, type Replica } from './group.js';
-import { NaiveReplica, type Operation } from './naive.js';
+import { isQuorateError, type NodeId } from '../../../src/entries/core.ts';
+import { parseToken, Session, SessionReplica } from '../../../src/entries/session-token.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { Group, type Replica } from './group.ts';
+import { NaiveReplica, type Operation } from './naive.ts';
 
 const IDS = ['a', 'b', 'c'];
 const HOUR_MS = 3_600_000;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { SessionReplica, type SessionAnswer } from '../../../src/entries/session-token.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { seedsFor } from '../../support/budget.js';
-import { Group, textOf, type Replica } from './group.js';
-import { checkSessions } from './session-checker.js';
+import { SessionReplica, type SessionAnswer } from '../../../src/entries/session-token.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { Group, textOf, type Replica } from './group.ts';
+import { checkSessions } from './session-checker.ts';
 
 const ids = ['a', 'b', 'c'];
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { counter, map, MergeState, register, set, type MergedMap, type MergeType } from '../../../src/entries/merge.js';
-import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
-import type { DeltaEntry } from '../../../src/replication/merge/store.js';
+import { counter, map, MergeState, register, set, type MergedMap, type MergeType } from '../../../src/entries/merge.ts';
+import { encodeDelta } from '../../../src/replication/merge/delta-codec.ts';
+import type { DeltaEntry } from '../../../src/replication/merge/store.ts';
 
 const shape = { title: register<string>(), tags: set<number>(), nested: map(map(set<string>())) };
 

@@ -1,8 +1,8 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { MergeState, set } from '../../../src/entries/merge.js';
-import { budget } from '../../support/budget.js';
-import { Group } from './group.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { MergeState, set } from '../../../src/entries/merge.ts';
+import { budget } from '../../support/budget.ts';
+import { Group } from './group.ts';
 
 const random = seededRandom(3);
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { counter, map, MergeState } from '../../../src/entries/merge.js';
-import { CounterTombstones } from '../../../src/replication/merge/replica/counter-marks.js';
-import { CounterTakeover } from '../../../src/replication/merge/replica/counter-takeover.js';
+import { counter, map, MergeState } from '../../../src/entries/merge.ts';
+import { CounterTombstones } from '../../../src/replication/merge/replica/counter-marks.ts';
+import { CounterTakeover } from '../../../src/replication/merge/replica/counter-takeover.ts';
 
 const shape = { counts: map(counter()) };
 

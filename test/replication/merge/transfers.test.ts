@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { emptyContext } from '../../../src/base/clock/context.js';
-import { decodeDelta, encodeDelta } from '../../../src/replication/merge/delta-codec.js';
-import type { PartId } from '../../../src/replication/merge/replica/messages.js';
-import { Removals } from '../../../src/replication/merge/replica/removals.js';
+import { emptyContext } from '../../../src/base/clock/context.ts';
+import { decodeDelta, encodeDelta } from '../../../src/replication/merge/delta-codec.ts';
+import type { PartId } from '../../../src/replication/merge/replica/messages.ts';
+import { Removals } from '../../../src/replication/merge/replica/removals.ts';
 import {
   IncomingTransfers,
   OutgoingTransfers,
   PART_OVERHEAD_BYTES,
   DROPPED_BACKOFF_MS,
-} from '../../../src/replication/merge/replica/transfers.js';
-import { MergeStore } from '../../../src/replication/merge/store.js';
+} from '../../../src/replication/merge/replica/transfers.ts';
+import { MergeStore } from '../../../src/replication/merge/store.ts';
 
 const delta = encodeDelta({ context: emptyContext(), entries: [] });
 const part = (number: number, transfer = 't', isLast = false) => ({ transfer, number, isLast, delta, after: delta });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
+import { seededRandom } from '../../../src/entries/core.ts';
 import {
   counter,
   document,
@@ -10,10 +10,10 @@ import {
   register,
   set,
   type MergeShape,
-} from '../../../src/entries/merge.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { skewedClock, YEAR_MS } from '../../support/skewed-clock.js';
-import { sorted } from './naive.js';
+} from '../../../src/entries/merge.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { skewedClock, YEAR_MS } from '../../support/skewed-clock.ts';
+import { sorted } from './naive.ts';
 
 const random = seededRandom(1);
 const clock = new VirtualClock(0, 1_700_000_000_000);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MergeState, register } from '../../../src/entries/merge.js';
+import { MergeState, register } from '../../../src/entries/merge.ts';
 
 it.each([
   [new Date(0), /^the value is a Date;/],

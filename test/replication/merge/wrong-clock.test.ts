@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { QuorateError } from '../../../src/entries/core.js';
-import { skewedClock, YEAR_MS } from '../../support/skewed-clock.js';
-import { Group } from './group.js';
+import type { QuorateError } from '../../../src/entries/core.ts';
+import { skewedClock, YEAR_MS } from '../../support/skewed-clock.ts';
+import { Group } from './group.ts';
 
 it.each([
   [YEAR_MS, ['clock-offset']],

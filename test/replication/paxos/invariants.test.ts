@@ -10,19 +10,19 @@ import {
   type MultiPaxosState,
   type PaxosState,
   type RegisterRecord,
-} from '../../../src/entries/paxos/core.js';
-import type { Ballot } from '../../../src/replication/paxos/ballot.js';
-import { newTurn, write } from '../../../src/replication/paxos/register/context.js';
-import { NOTHING_ACCEPTED } from '../../../src/replication/paxos/register/messages.js';
-import { resolveRegisterOptions } from '../../../src/replication/paxos/register/options.js';
-import type { Acceptor } from '../../../src/replication/paxos/single-decree/acceptor.js';
-import { resolveOptions } from '../../../src/replication/paxos/single-decree/options.js';
-import { anyMembership, multiPaxosMessage } from '../../stress/fuzz/multi-paxos-messages.js';
-import { Random } from '../../stress/fuzz/random.js';
-import { seedsFor } from '../../support/budget.js';
-import { brokenInvariant } from '../broken-invariant.js';
-import { namingSeed } from '../seeds.js';
-import { leaderOf, Member } from './multi-paxos/script.js';
+} from '../../../src/entries/paxos/core.ts';
+import type { Ballot } from '../../../src/replication/paxos/ballot.ts';
+import { newTurn, write } from '../../../src/replication/paxos/register/context.ts';
+import { NOTHING_ACCEPTED } from '../../../src/replication/paxos/register/messages.ts';
+import { resolveRegisterOptions } from '../../../src/replication/paxos/register/options.ts';
+import type { Acceptor } from '../../../src/replication/paxos/single-decree/acceptor.ts';
+import { resolveOptions } from '../../../src/replication/paxos/single-decree/options.ts';
+import { anyMembership, multiPaxosMessage } from '../../stress/fuzz/multi-paxos-messages.ts';
+import { Random } from '../../stress/fuzz/random.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { brokenInvariant } from '../broken-invariant.ts';
+import { namingSeed } from '../seeds.ts';
+import { leaderOf, Member } from './multi-paxos/script.ts';
 
 const OPTIONS = { id: 'a', members: ['a', 'b', 'c'] };
 const [X, Y] = [Uint8Array.of(1), Uint8Array.of(2)];

@@ -1,11 +1,11 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { PaxosNode, RegisterNode, type PaxosNodeOptions } from '../../../src/entries/paxos.js';
-import { readWriteCounts } from '../../../src/entries/quorum.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { PaxosNode, RegisterNode, type PaxosNodeOptions } from '../../../src/entries/paxos.ts';
+import { readWriteCounts } from '../../../src/entries/quorum.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 
 type Options = Pick<PaxosNodeOptions, 'transport' | 'journal' | 'clock' | 'members' | 'onError'>;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { create, initialState, replay, type RaftRecord } from '../../../src/entries/raft.js';
-import { introductionsNeeded } from '../../../src/replication/consensus/leader-log/admission.js';
-import { configurationOf, Server } from './script.js';
+import { create, initialState, replay, type RaftRecord } from '../../../src/entries/raft.ts';
+import { introductionsNeeded } from '../../../src/replication/consensus/leader-log/admission.ts';
+import { configurationOf, Server } from './script.ts';
 
 const five = ['a', 'b', 'c', 'd', 'e'];
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
-import { isNodeId } from '../../../src/entries/core.js';
-import type { Member } from '../../../src/entries/host.js';
-import type { Configuration, Entry, RaftMessage } from '../../../src/entries/raft.js';
+import { isNodeId } from '../../../src/entries/core.ts';
+import type { Member } from '../../../src/entries/host.ts';
+import type { Configuration, Entry, RaftMessage } from '../../../src/entries/raft.ts';
 
 const count = fc.oneof(fc.nat({ max: 20 }), fc.maxSafeNat());
 const bytes = fc.uint8Array({ maxLength: 20 });

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { checkLinearizability, keyValueModel } from '../../../src/entries/testing.js';
-import { isThorough, seedsFor } from '../../support/budget.js';
-import { clientHistory } from './client-history.js';
-import * as raft from '../../../src/entries/raft.js';
+import { checkLinearizability, keyValueModel } from '../../../src/entries/testing.ts';
+import { isThorough, seedsFor } from '../../support/budget.ts';
+import { clientHistory } from './client-history.ts';
+import * as raft from '../../../src/entries/raft.ts';
 
 const seeds = seedsFor(3, 100);
 

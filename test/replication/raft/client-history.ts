@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { configurationOf, type Entry, type RaftCommand, type RaftRecord } from '../../../src/entries/raft.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { configurationOf, type Entry, type RaftCommand, type RaftRecord } from '../../../src/entries/raft.ts';
 import {
   HistoryRecorder,
   nemesis,
@@ -9,10 +9,10 @@ import {
   type KeyValueOutput,
   type SimulatedHost,
   type SimulatedProtocol,
-} from '../../../src/entries/testing.js';
-import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
-import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
-import { readEntries, type LogMachine, type LogMessage, type LogModule } from './raft-simulation.js';
+} from '../../../src/entries/testing.ts';
+import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
+import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.ts';
+import { readEntries, type LogMachine, type LogMessage, type LogModule } from './raft-simulation.ts';
 
 /** The application state of one server incarnation: the map and the pending reads. */
 interface Application {

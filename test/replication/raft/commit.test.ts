@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { entries, Group, Server, type StepResult } from './script.js';
+import { entries, Group, Server, type StepResult } from './script.ts';
 
 function leader(options: ConstructorParameters<typeof Server>[1] = {}): Server {
   const server = new Server('a', options);

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import type { Member } from '../../../src/entries/host.js';
-import { disjointQuorums, isQuorum, reached, requireIntersection } from '../../../src/entries/quorum.js';
-import { configurationOf as newConfiguration, type Configuration } from '../../../src/entries/raft.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import type { Member } from '../../../src/entries/host.ts';
+import { disjointQuorums, isQuorum, reached, requireIntersection } from '../../../src/entries/quorum.ts';
+import { configurationOf as newConfiguration, type Configuration } from '../../../src/entries/raft.ts';
 import {
   isJoint,
   memberIdsIn,
@@ -11,11 +11,11 @@ import {
   quorumIn,
   reachedIn,
   voterIdsIn,
-} from '../../../src/replication/consensus/leader-log/configuration.js';
-import { nextConfiguration } from '../../../src/replication/consensus/leader-log/membership.js';
-import { parseConfiguration } from '../../../src/replication/consensus/leader-log/parse.js';
-import { budget } from '../../support/budget.js';
-import { configurationOf, formatConfiguration, membersOf } from './script.js';
+} from '../../../src/replication/consensus/leader-log/configuration.ts';
+import { nextConfiguration } from '../../../src/replication/consensus/leader-log/membership.ts';
+import { parseConfiguration } from '../../../src/replication/consensus/leader-log/parse.ts';
+import { budget } from '../../support/budget.ts';
+import { configurationOf, formatConfiguration, membersOf } from './script.ts';
 
 type Target = Pick<Configuration, 'voters' | 'learners'>;
 

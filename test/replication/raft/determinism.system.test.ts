@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { NOTHING, seededRandom } from '../../../src/entries/core.js';
-import { create, initialState, type RaftOptions, type RaftState } from '../../../src/entries/raft.js';
-import { budget, seedsFor } from '../../support/budget.js';
-import { hasDefaultSeeds, namingSeed } from '../seeds.js';
-import { SMALL_LIMITS, RandomInputs, raftElectionMessages } from './random-inputs.js';
-import { Server } from './script.js';
+import { NOTHING, seededRandom } from '../../../src/entries/core.ts';
+import { create, initialState, type RaftOptions, type RaftState } from '../../../src/entries/raft.ts';
+import { budget, seedsFor } from '../../support/budget.ts';
+import { hasDefaultSeeds, namingSeed } from '../seeds.ts';
+import { SMALL_LIMITS, RandomInputs, raftElectionMessages } from './random-inputs.ts';
+import { Server } from './script.ts';
 
 /** Counts how often a run was in the states that are worth comparing. */
 interface StateCounts {

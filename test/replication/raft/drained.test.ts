@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Server, type ServerOptions, type StepResult } from './script.js';
+import { Server, type ServerOptions, type StepResult } from './script.ts';
 
 /** The accounted size of an entry with a one-byte payload. */
 const ENTRY_BYTES = 65;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { initialState, replay, type RaftMessage } from '../../../src/entries/raft.js';
-import { entries, entry, Server, type StepResult } from './script.js';
+import { initialState, replay, type RaftMessage } from '../../../src/entries/raft.ts';
+import { entries, entry, Server, type StepResult } from './script.ts';
 
 describe('term and vote (figure 2: updated on stable storage before responding)', () => {
   const requestVote: RaftMessage = { type: 'requestVote', term: 4, lastLogIndex: 9, lastLogTerm: 3, transfer: false };

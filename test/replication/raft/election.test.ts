@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RaftMessage } from '../../../src/entries/raft.js';
-import { entries, Group, Server } from './script.js';
+import type { RaftMessage } from '../../../src/entries/raft.ts';
+import { entries, Group, Server } from './script.ts';
 
 /** The times at which an isolated server campaigns. */
 function campaigns(server: Server, count: number): number[] {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { replaySnapshot } from '../../../src/entries/raft.js';
-import { Server, type ServerOptions } from './script.js';
+import { replaySnapshot } from '../../../src/entries/raft.ts';
+import { Server, type ServerOptions } from './script.ts';
 
 const FIRST = 100;
 

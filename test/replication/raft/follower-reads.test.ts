@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeId } from '../../../src/entries/core.js';
-import { Group, Server, type Message, type ServerOptions, type StepResult } from './script.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { Group, Server, type Message, type ServerOptions, type StepResult } from './script.ts';
 
 /** A follower of `a` in term 1. */
 function follower(options: ServerOptions = {}): Server {

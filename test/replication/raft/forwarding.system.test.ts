@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import type { Channel, ChannelListener } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Forwarding } from '../../../src/replication/consensus/leader-log/forwarding.js';
-import { BlockedCallers } from '../../../src/replication/consensus/leader-log/node/blocked-callers.js';
-import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.js';
+import type { Channel, ChannelListener } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Forwarding } from '../../../src/replication/consensus/leader-log/forwarding.ts';
+import { BlockedCallers } from '../../../src/replication/consensus/leader-log/node/blocked-callers.ts';
+import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.ts';
 
 it('a leader deduplicates the last 16,384 forwarded proposals, and eventually evicts older ids', () => {
   let listener: ChannelListener;

@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { OverloadedError } from '../../../src/base/core/errors.js';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { Forwarding } from '../../../src/replication/consensus/leader-log/forwarding.js';
-import { BlockedCallers } from '../../../src/replication/consensus/leader-log/node/blocked-callers.js';
-import { NotLeaderError } from '../../../src/replication/log/log-errors.js';
+import { OverloadedError } from '../../../src/base/core/errors.ts';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { Forwarding } from '../../../src/replication/consensus/leader-log/forwarding.ts';
+import { BlockedCallers } from '../../../src/replication/consensus/leader-log/node/blocked-callers.ts';
+import { NotLeaderError } from '../../../src/replication/log/log-errors.ts';
 
 /** A follower whose leader `a` refuses every proposal. */
 function refusedWith(error: Error) {

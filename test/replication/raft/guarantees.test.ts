@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { Proposals } from '../../../src/entries/host.js';
-import { withSessions } from '../../../src/entries/host/sessions.js';
-import { initialState, replay, type RaftMessage } from '../../../src/entries/raft.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
-import { bytes, Ledger } from '../sessions/ledger.js';
-import { line, recordEvents, startCluster } from './node-cluster.js';
+import { Proposals } from '../../../src/entries/host.ts';
+import { withSessions } from '../../../src/entries/host/sessions.ts';
+import { initialState, replay, type RaftMessage } from '../../../src/entries/raft.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { bytes, Ledger } from '../sessions/ledger.ts';
+import { line, recordEvents, startCluster } from './node-cluster.ts';
 import {
   configurationEntry,
   configurationOf,
@@ -15,7 +15,7 @@ import {
   formatConfiguration,
   membersOf,
   Server,
-} from './script.js';
+} from './script.ts';
 
 /*
  * Problems that users of other Raft implementations have met, with at least one short test for each. The test files

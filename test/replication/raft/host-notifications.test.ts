@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Server, type Message, type StepResult } from './script.js';
+import { Server, type Message, type StepResult } from './script.ts';
 
 /** A leader with two entries in flight to each of its caught-up followers. */
 function leader(): Server {

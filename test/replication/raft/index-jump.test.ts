@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import type { ReplayItem } from '../../../src/base/core/journal.js';
-import type { NodeId } from '../../../src/entries/core.js';
-import type { StateMachine } from '../../../src/entries/host.js';
-import { withSessions } from '../../../src/entries/host/sessions.js';
-import { RaftNode, seedNewCluster } from '../../../src/entries/raft.js';
-import { positionsOf, SessionReplica } from '../../../src/entries/session-token.js';
-import { defineState, openReplicaOn, queue, type ReplicaNode } from '../../../src/entries/state.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { indexAfterRestore } from '../../../src/replication/log/restored-index.js';
-import { encodeRecord } from '../../../src/replication/consensus/leader-log/record-codec.js';
-import { copyOf } from '../../io/storage/copy.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import type { ReplayItem } from '../../../src/base/core/journal.ts';
+import type { NodeId } from '../../../src/entries/core.ts';
+import type { StateMachine } from '../../../src/entries/host.ts';
+import { withSessions } from '../../../src/entries/host/sessions.ts';
+import { RaftNode, seedNewCluster } from '../../../src/entries/raft.ts';
+import { positionsOf, SessionReplica } from '../../../src/entries/session-token.ts';
+import { defineState, openReplicaOn, queue, type ReplicaNode } from '../../../src/entries/state.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { indexAfterRestore } from '../../../src/replication/log/restored-index.ts';
+import { encodeRecord } from '../../../src/replication/consensus/leader-log/record-codec.ts';
+import { copyOf } from '../../io/storage/copy.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 const membersOf = (ids: readonly NodeId[]) => Object.fromEntries(ids.map((id) => [id, null]));
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { formatConfiguration, membersOf, Server } from './script.js';
+import { formatConfiguration, membersOf, Server } from './script.ts';
 
 /** A joint configuration whose old and new voters share only `a`. */
 const JOINT = { members: ['a', 'b', 'c'], outgoing: ['a', 'd', 'e'] };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { configurationOf, Group, formatConfiguration, Server, type StepResult } from './script.js';
+import { configurationOf, Group, formatConfiguration, Server, type StepResult } from './script.ts';
 
 /** A leader of three with learners, which has committed the entry of its term. */
 function leader(...learners: string[]): Server {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { configurationOf, Group, Server, type ServerOptions, type StepResult } from './script.js';
+import { configurationOf, Group, Server, type ServerOptions, type StepResult } from './script.ts';
 
 const LEASES = { leaseReads: true, maxClockDrift: 0 };
 

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 const admission = 'test/replication/raft/admission.test.ts';
 const replication = 'test/replication/raft/replication.test.ts';

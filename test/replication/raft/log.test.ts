@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { entryBytes, type Entry } from '../../../src/replication/consensus/leader-log/entry.js';
+import { entryBytes, type Entry } from '../../../src/replication/consensus/leader-log/entry.ts';
 import {
   appendEntry,
   compact,
@@ -16,8 +16,8 @@ import {
   termAt,
   truncateFrom,
   type LogState,
-} from '../../../src/replication/consensus/leader-log/log.js';
-import { budget } from '../../support/budget.js';
+} from '../../../src/replication/consensus/leader-log/log.ts';
+import { budget } from '../../support/budget.ts';
 
 function command(index: number, term: number, size = 1): Entry {
   return { type: 'command', index, term, data: new Uint8Array(size) };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_MEMBERS } from '../../../src/entries/host.js';
+import { MAX_MEMBERS } from '../../../src/entries/host.ts';
 import {
   configurationEntry,
   configurationOf,
@@ -9,7 +9,7 @@ import {
   membersOf,
   Server,
   type StepResult,
-} from './script.js';
+} from './script.ts';
 
 /** The configurations that a turn appended. */
 function appended(taken: StepResult): string[] {

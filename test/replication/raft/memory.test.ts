@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { RECENT_BYTES } from '../../../src/replication/consensus/retention.js';
-import { entries, Server, type StepResult } from './script.js';
+import { RECENT_BYTES } from '../../../src/replication/consensus/retention.ts';
+import { entries, Server, type StepResult } from './script.ts';
 
 /** The indexes of the entries in memory. */
 function inMemory(server: Server): number[] {

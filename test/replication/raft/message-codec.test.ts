@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { MalformedError } from '../../../src/entries/core.js';
-import { configurationOf, parseMessage, raftCodec, type RaftMessage } from '../../../src/entries/raft.js';
-import { budget } from '../../support/budget.js';
-import { message } from './any-message.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { MalformedError } from '../../../src/entries/core.ts';
+import { configurationOf, parseMessage, raftCodec, type RaftMessage } from '../../../src/entries/raft.ts';
+import { budget } from '../../support/budget.ts';
+import { message } from './any-message.ts';
 
 const codec = raftCodec();
 const plain = messagePackCodec();

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import type { NodeId, Transport } from '../../../src/entries/core.js';
-import { raftCodec } from '../../../src/entries/raft.js';
-import { intercept } from '../../io/requests/intercept.js';
-import { startCluster, write } from './node-cluster.js';
+import type { NodeId, Transport } from '../../../src/entries/core.ts';
+import { raftCodec } from '../../../src/entries/raft.ts';
+import { intercept } from '../../io/requests/intercept.ts';
+import { startCluster, write } from './node-cluster.ts';
 
 /** The channel's message size limit, the largest payload that options allow, and a command that nearly fills it. */
 const MAX_MESSAGE_BYTES = 60_000;

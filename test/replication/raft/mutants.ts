@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 /**
  * Bugs that implementations of Raft have had. Each must be found by its suite; the first three by the simulation too.

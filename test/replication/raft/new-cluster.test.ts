@@ -5,15 +5,15 @@ import {
   seedNewCluster,
   type Configuration,
   type RaftRecord,
-} from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { withHeader } from '../../../src/replication/consensus/leader-log/checkpoints.js';
+} from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { withHeader } from '../../../src/replication/consensus/leader-log/checkpoints.ts';
 import {
   decodeRecord,
   encodeRecord,
   snapshotHeader,
-} from '../../../src/replication/consensus/leader-log/record-codec.js';
-import { WatchedJournal } from '../log/log-cluster.js';
+} from '../../../src/replication/consensus/leader-log/record-codec.ts';
+import { WatchedJournal } from '../log/log-cluster.ts';
 
 const voters = (...ids: string[]): Configuration => configurationOf(ids.map((id) => ({ id, address: `old-${id}:1` })));
 const command = (index: number, term: number): RaftRecord => ({

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { BlockedCallers } from '../../../src/replication/consensus/leader-log/node/blocked-callers.js';
-import { CountingClock } from '../../io/driver/counting-clock.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { BlockedCallers } from '../../../src/replication/consensus/leader-log/node/blocked-callers.ts';
+import { CountingClock } from '../../io/driver/counting-clock.ts';
 
 function setUp() {
   const clock = new VirtualClock();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { recordEvents, startCluster, write } from './node-cluster.js';
+import { recordEvents, startCluster, write } from './node-cluster.ts';
 
 it('three initial members elect no leader until all of them have been online', async () => {
   const cluster = await startCluster();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { isQuorateError, TimeoutError } from '../../../src/entries/core.js';
-import { NotLeaderError } from '../../../src/entries/raft.js';
-import { line, numberedLines, startCluster, write } from './node-cluster.js';
+import { isQuorateError, TimeoutError } from '../../../src/entries/core.ts';
+import { NotLeaderError } from '../../../src/entries/raft.ts';
+import { line, numberedLines, startCluster, write } from './node-cluster.ts';
 
 describe('a proposal', () => {
   const PROPOSERS = ['the leader', 'a follower that forwards'];

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { RaftNode, type RaftNodeEvents, type RaftNodeOptions } from '../../../src/entries/raft.js';
-import { startLogCluster, type LogCluster, type MemberOptions } from '../log/log-cluster.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { RaftNode, type RaftNodeEvents, type RaftNodeOptions } from '../../../src/entries/raft.ts';
+import { startLogCluster, type LogCluster, type MemberOptions } from '../log/log-cluster.ts';
 
-export { line, numberedLines, Notebook, WatchedJournal, write } from '../log/log-cluster.js';
+export { line, numberedLines, Notebook, WatchedJournal, write } from '../log/log-cluster.ts';
 
 type Options = RaftNodeOptions<string>;
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { Channel, NodeId, Transport } from '../../../src/entries/core.js';
-import type { RaftCommand } from '../../../src/entries/raft.js';
-import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
-import { DroppedMessages } from '../../../src/replication/consensus/leader-log/node/dropped-messages.js';
-import { MessageLimits } from '../../../src/replication/log/message-limits.js';
-import { intercept } from '../../io/requests/intercept.js';
-import { line, numberedLines, startCluster, write } from './node-cluster.js';
+import type { Channel, NodeId, Transport } from '../../../src/entries/core.ts';
+import type { RaftCommand } from '../../../src/entries/raft.ts';
+import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.ts';
+import { DroppedMessages } from '../../../src/replication/consensus/leader-log/node/dropped-messages.ts';
+import { MessageLimits } from '../../../src/replication/log/message-limits.ts';
+import { intercept } from '../../io/requests/intercept.ts';
+import { line, numberedLines, startCluster, write } from './node-cluster.ts';
 
 /** Makes the Raft channel drop the next message of a type to each member, as a full queue does. */
 function dropNext(transport: Transport, type: LeaderLogMessage['type']): Set<NodeId> {

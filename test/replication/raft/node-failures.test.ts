@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { ClosedError, QuorateError } from '../../../src/entries/core.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { line, recordEvents, Notebook, startCluster, uncaughtDuring, write } from './node-cluster.js';
+import { ClosedError, QuorateError } from '../../../src/entries/core.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { line, recordEvents, Notebook, startCluster, uncaughtDuring, write } from './node-cluster.ts';
 
 const REMEDY = 'every member will fail at that entry: fix the state machine, then restart the servers';
 

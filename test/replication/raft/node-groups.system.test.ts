@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { NodeId } from '../../../src/entries/core.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { line, Notebook, startCluster } from './node-cluster.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { line, Notebook, startCluster } from './node-cluster.ts';
 
 type Cluster = Awaited<ReturnType<typeof startCluster>>;
 type Nodes = ReadonlyMap<NodeId, { readonly node: RaftNode<string>; readonly notebook: Notebook }>;

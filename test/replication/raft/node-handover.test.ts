@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { line, startCluster, write } from './node-cluster.js';
+import { line, startCluster, write } from './node-cluster.ts';
 
 describe('transferLeadership', () => {
   it('transfers to the named member', async () => {

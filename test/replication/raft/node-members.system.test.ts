@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { parseAddress, type NodeId, type Transport } from '../../../src/entries/core.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { line, recordEvents, numberedLines, startCluster, write } from './node-cluster.js';
+import { parseAddress, type NodeId, type Transport } from '../../../src/entries/core.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { line, recordEvents, numberedLines, startCluster, write } from './node-cluster.ts';
 
 const member = (id: string, address: string | null = null) => ({ id, address });
 const members = (...ids: string[]) => ids.map((id) => member(id));

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 const members = 'test/replication/raft/node-members.system.test.ts';
 const queues = 'test/replication/raft/node-queues.system.test.ts';

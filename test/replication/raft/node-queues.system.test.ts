@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { isQuorateError } from '../../../src/entries/core.js';
-import { NotLeaderError, type RaftNode } from '../../../src/entries/raft.js';
-import { intercept } from '../../io/requests/intercept.js';
-import { line, recordEvents, numberedLines, startCluster, write } from './node-cluster.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { NotLeaderError, type RaftNode } from '../../../src/entries/raft.ts';
+import { intercept } from '../../io/requests/intercept.ts';
+import { line, recordEvents, numberedLines, startCluster, write } from './node-cluster.ts';
 
 describe('backpressure', () => {
   it('rejects proposals when overloaded, and drained() resolves once they fit again', async () => {

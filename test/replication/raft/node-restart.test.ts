@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { intercept } from '../../io/requests/intercept.js';
-import { recordEvents, numberedLines, startCluster, write } from './node-cluster.js';
+import { intercept } from '../../io/requests/intercept.ts';
+import { recordEvents, numberedLines, startCluster, write } from './node-cluster.ts';
 
 describe('RaftNode after a restart', () => {
   it('restores its term and its log from the journal', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { line, recordEvents, numberedLines, startCluster, write } from './node-cluster.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { line, recordEvents, numberedLines, startCluster, write } from './node-cluster.ts';
 
 /** Frequent snapshots with no trailing entries, so any lagging member needs a snapshot. */
 const EVERY_TEN = { snapshotEveryEntries: 10, trailingEntries: 0, maxTrailingEntries: 0 };

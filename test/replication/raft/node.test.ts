@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { recordEvents, numberedLines, Notebook, startCluster, uncaughtDuring, write } from './node-cluster.js';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { recordEvents, numberedLines, Notebook, startCluster, uncaughtDuring, write } from './node-cluster.ts';
 
 describe('a leader change', () => {
   it('keeps all acknowledged writes', async () => {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { InvalidOptionError } from '../../../src/entries/core.js';
-import { create, initialState, type RaftNodeOptions, type RaftOptions } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { resolveNodeOptions } from '../../../src/replication/raft/node-options.js';
-import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.js';
-import { resolveOptions } from '../../../src/replication/raft/options.js';
-import { Notebook } from './node-cluster.js';
+import { InvalidOptionError } from '../../../src/entries/core.ts';
+import { create, initialState, type RaftNodeOptions, type RaftOptions } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { resolveNodeOptions } from '../../../src/replication/raft/node-options.ts';
+import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.ts';
+import { resolveOptions } from '../../../src/replication/raft/options.ts';
+import { Notebook } from './node-cluster.ts';
 
 describe('Raft machine options', () => {
   it('derives dependent defaults from `electionTimeoutMs` and `trailingEntries`', () => {

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 /** Bugs that simulations and the explorer found in this machine, reintroduced as mutants. */
 export const overlapMutants: readonly Mutant[] = [

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Group, Server } from './script.js';
+import { Group, Server } from './script.ts';
 
 /* Minimal regression tests for bugs found by simulations and the explorer. */
 

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { NodeId } from '../../../src/entries/core.js';
-import { disjointQuorums } from '../../../src/entries/quorum.js';
-import { quorumIn } from '../../../src/replication/consensus/leader-log/configuration.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { disjointQuorums } from '../../../src/entries/quorum.ts';
+import { quorumIn } from '../../../src/replication/consensus/leader-log/configuration.ts';
 import {
   configurationOf,
   Group,
@@ -11,7 +11,7 @@ import {
   Server,
   type Message,
   type ServerOptions,
-} from './script.js';
+} from './script.ts';
 
 /*
  * The Raft paper's figures, reproduced with all their servers. Single-server behaviour is tested in

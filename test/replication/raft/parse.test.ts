@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { configurationOf, parseMessage, type Entry, type RaftMessage } from '../../../src/entries/raft.js';
-import { budget } from '../../support/budget.js';
-import { message } from './any-message.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { configurationOf, parseMessage, type Entry, type RaftMessage } from '../../../src/entries/raft.ts';
+import { budget } from '../../support/budget.ts';
+import { message } from './any-message.ts';
 
 const voters = [
   { id: 'a', address: null },

@@ -1,7 +1,7 @@
-import type { Entry, RaftOutput } from '../../../src/entries/raft.js';
-import { InvariantViolation } from '../../../src/entries/testing.js';
-import type { Application, Host } from './raft-simulation.js';
-import type { Request } from './request-tracker.js';
+import type { Entry, RaftOutput } from '../../../src/entries/raft.ts';
+import { InvariantViolation } from '../../../src/entries/testing.ts';
+import type { Application, Host } from './raft-simulation.ts';
+import type { Request } from './request-tracker.ts';
 
 /** One period of a server's leadership as the primary. */
 interface Leadership {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Group, Server } from './script.js';
+import { Group, Server } from './script.ts';
 
 /** How long servers with a priority wait before they campaign, for many seeds. The election timeout is 100. */
 function timeouts(electionPriority: number): number[] {

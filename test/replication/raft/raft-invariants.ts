@@ -1,10 +1,10 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { isEntry } from '../../../src/entries/raft.js';
-import { InvariantViolation } from '../../../src/entries/testing.js';
-import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
-import type { MembershipChange } from './raft-scenario.js';
-import type { Application, Host } from './raft-simulation.js';
-import type * as Raft from '../../../src/entries/raft.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { isEntry } from '../../../src/entries/raft.ts';
+import { InvariantViolation } from '../../../src/entries/testing.ts';
+import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.ts';
+import type { MembershipChange } from './raft-scenario.ts';
+import type { Application, Host } from './raft-simulation.ts';
+import type * as Raft from '../../../src/entries/raft.ts';
 
 type Member = Raft.Configuration['voters'][number];
 

@@ -1,13 +1,13 @@
-import { seededRandom, type NodeId } from '../../../src/entries/core.js';
-import { configurationOf, type RaftCommand, type RaftOptions } from '../../../src/entries/raft.js';
+import { seededRandom, type NodeId } from '../../../src/entries/core.ts';
+import { configurationOf, type RaftCommand, type RaftOptions } from '../../../src/entries/raft.ts';
 import {
   nemesis,
   type Conditions,
   type Fault,
   type NemesisWeights,
   type TimedFault,
-} from '../../../src/entries/testing.js';
-import type { ZabOptions } from '../../../src/entries/zab.js';
+} from '../../../src/entries/testing.ts';
+import type { ZabOptions } from '../../../src/entries/zab.ts';
 
 /** A timed client or operator action. Requests go to the leader, and occasionally to other servers. */
 export type ClientAction =

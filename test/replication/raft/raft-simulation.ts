@@ -1,21 +1,21 @@
-import type { Machine, NodeId } from '../../../src/entries/core.js';
-import { configurationOf, isEntry } from '../../../src/entries/raft.js';
+import type { Machine, NodeId } from '../../../src/entries/core.ts';
+import { configurationOf, isEntry } from '../../../src/entries/raft.ts';
 import {
   InvariantViolation,
   Simulation,
   type SimulatedHost,
   type SimulatedProtocol,
   type TraceEvent,
-} from '../../../src/entries/testing.js';
-import type { ZabMessage, ZabOptions } from '../../../src/entries/zab.js';
-import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
-import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
-import { flowControlOf, flowControlProblem } from '../consensus/flow-control.js';
-import { PrimaryOrderChecker } from './primaries.js';
-import { FIRST_COMMAND, hasQuorum, RaftInvariants } from './raft-invariants.js';
-import type { ChangeAction, ClientAction, LeaderCrash, MembershipChange, Scenario } from './raft-scenario.js';
-import { RequestTracker, type Request } from './request-tracker.js';
-import type * as Raft from '../../../src/entries/raft.js';
+} from '../../../src/entries/testing.ts';
+import type { ZabMessage, ZabOptions } from '../../../src/entries/zab.ts';
+import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
+import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.ts';
+import { flowControlOf, flowControlProblem } from '../consensus/flow-control.ts';
+import { PrimaryOrderChecker } from './primaries.ts';
+import { FIRST_COMMAND, hasQuorum, RaftInvariants } from './raft-invariants.ts';
+import type { ChangeAction, ClientAction, LeaderCrash, MembershipChange, Scenario } from './raft-scenario.ts';
+import { RequestTracker, type Request } from './request-tracker.ts';
+import type * as Raft from '../../../src/entries/raft.ts';
 
 /** A Raft or Zab message. */
 export type LogMessage = Raft.RaftMessage | ZabMessage;

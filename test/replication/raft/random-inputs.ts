@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
-import { NOTHING, type Effects, type Input, type Machine } from '../../../src/entries/core.js';
-import type { RaftCommand, RaftMessage, RaftOptions, RaftRecord, RaftState } from '../../../src/entries/raft.js';
-import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
-import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
-import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
-import { configurationOf, entry } from './script.js';
+import { NOTHING, type Effects, type Input, type Machine } from '../../../src/entries/core.ts';
+import type { RaftCommand, RaftMessage, RaftOptions, RaftRecord, RaftState } from '../../../src/entries/raft.ts';
+import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
+import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.ts';
+import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.ts';
+import { configurationOf, entry } from './script.ts';
 
 type AnyInput<Own> = Input<Own | LeaderLogMessage, RaftCommand>;
 type AnyMachine<Own, State> = Machine<Own | LeaderLogMessage, RaftCommand, LeaderLogOutput, RaftRecord, State>;

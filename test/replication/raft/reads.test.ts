@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Server, type ServerOptions, type StepResult } from './script.js';
+import { Server, type ServerOptions, type StepResult } from './script.ts';
 
 /** A leader that has committed the entry that began its term, at index 1. */
 function leader(options: ServerOptions = {}): Server {

@@ -1,16 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { isNodeId, MalformedError, type JournalRecord } from '../../../src/entries/core.js';
-import { configurationOf, type RaftRecord } from '../../../src/entries/raft.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { isNodeId, MalformedError, type JournalRecord } from '../../../src/entries/core.ts';
+import { configurationOf, type RaftRecord } from '../../../src/entries/raft.ts';
 import {
   decodeEntry,
   decodeRecord,
   encodeRecord,
   snapshotHeader,
-} from '../../../src/replication/consensus/leader-log/record-codec.js';
-import { budget } from '../../support/budget.js';
-import { configuration } from './any-message.js';
+} from '../../../src/replication/consensus/leader-log/record-codec.ts';
+import { budget } from '../../support/budget.ts';
+import { configuration } from './any-message.ts';
 
 const codec = messagePackCodec();
 const term = fc.maxSafeNat();

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import type { JournalRecord } from '../../../src/entries/core.js';
-import { initialState, replay, replaySnapshot, type RaftRecord, type RaftState } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { IncomingSnapshot } from '../../../src/replication/consensus/leader-log/checkpoints.js';
-import { resolveNodeOptions } from '../../../src/replication/raft/node-options.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { encodeRecord, snapshotHeader } from '../../../src/replication/consensus/leader-log/record-codec.js';
-import { bootstrap, recover } from '../../../src/replication/consensus/leader-log/recovery.js';
-import { Notebook, WatchedJournal } from './node-cluster.js';
-import { configurationOf, entries, entry } from './script.js';
+import type { JournalRecord } from '../../../src/entries/core.ts';
+import { initialState, replay, replaySnapshot, type RaftRecord, type RaftState } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { IncomingSnapshot } from '../../../src/replication/consensus/leader-log/checkpoints.ts';
+import { resolveNodeOptions } from '../../../src/replication/raft/node-options.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { encodeRecord, snapshotHeader } from '../../../src/replication/consensus/leader-log/record-codec.ts';
+import { bootstrap, recover } from '../../../src/replication/consensus/leader-log/recovery.ts';
+import { Notebook, WatchedJournal } from './node-cluster.ts';
+import { configurationOf, entries, entry } from './script.ts';
 
 const members = configurationOf(['a', 'b', 'c']);
 const bootstrapOptions = { members: members.voters, identity: 'a new journal', newCluster: false };

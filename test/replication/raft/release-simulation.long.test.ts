@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom, type NodeId } from '../../../src/entries/core.js';
-import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
-import { seedsFor } from '../../support/budget.js';
-import { hasDefaultSeeds } from '../seeds.js';
-import { scenarioOf, type ClientAction, type MembershipChange, type Scenario } from './raft-scenario.js';
-import { LogCluster, runCluster, type Host, type LogModule } from './raft-simulation.js';
-import * as raft from '../../../src/entries/raft.js';
-import * as zab from '../../../src/entries/zab.js';
+import { seededRandom, type NodeId } from '../../../src/entries/core.ts';
+import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { hasDefaultSeeds } from '../seeds.ts';
+import { scenarioOf, type ClientAction, type MembershipChange, type Scenario } from './raft-scenario.ts';
+import { LogCluster, runCluster, type Host, type LogModule } from './raft-simulation.ts';
+import * as raft from '../../../src/entries/raft.ts';
+import * as zab from '../../../src/entries/zab.ts';
 
 const seeds = seedsFor(20, 60);
 

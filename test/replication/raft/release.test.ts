@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { create, initialState, replay } from '../../../src/entries/raft.js';
-import { configurationOf, Group, Server } from './script.js';
+import { create, initialState, replay } from '../../../src/entries/raft.ts';
+import { configurationOf, Group, Server } from './script.ts';
 
 const introduction = { type: 'introduction', identity: 'new c' } as const;
 const reply = (known: string) => ({ type: 'introductionReply', identity: 'new c', known }) as const;

@@ -9,7 +9,7 @@ import {
   Server,
   type ServerOptions,
   type StepResult,
-} from './script.js';
+} from './script.ts';
 
 function remove(server: Server, member: string): StepResult {
   return server.change({ type: 'remove', member });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RaftMessage } from '../../../src/entries/raft.js';
-import { configurationOf, entries, entry, Group, Server, type Message, type StepResult } from './script.js';
+import type { RaftMessage } from '../../../src/entries/raft.ts';
+import { configurationOf, entries, entry, Group, Server, type Message, type StepResult } from './script.ts';
 
 /** A leader in term 3 whose log ends with its no-op at index 3. Both followers are being probed. */
 function leader(options: ConstructorParameters<typeof Server>[1] = {}): Server {

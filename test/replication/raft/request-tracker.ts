@@ -1,7 +1,7 @@
-import type { RaftCommand } from '../../../src/entries/raft.js';
-import { InvariantViolation } from '../../../src/entries/testing.js';
-import type { MembershipChange } from './raft-scenario.js';
-import type { Application, Host } from './raft-simulation.js';
+import type { RaftCommand } from '../../../src/entries/raft.ts';
+import { InvariantViolation } from '../../../src/entries/testing.ts';
+import type { MembershipChange } from './raft-scenario.ts';
+import type { Application, Host } from './raft-simulation.ts';
 
 /** A request that gets one answer. */
 export type Request = Extract<RaftCommand, { readonly id: number }>;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Server, type ServerOptions } from './script.js';
+import { Server, type ServerOptions } from './script.ts';
 
 const ENTRIES = 100;
 /** Retain between 10 and 40 entries behind a snapshot. */

@@ -1,5 +1,5 @@
-import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../src/entries/core.js';
-import type { Member, MembershipChange } from '../../../src/entries/host.js';
+import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../src/entries/core.ts';
+import type { Member, MembershipChange } from '../../../src/entries/host.ts';
 import {
   configurationOf as newConfiguration,
   create,
@@ -14,13 +14,13 @@ import {
   type RaftOptions,
   type RaftRecord,
   type RaftState,
-} from '../../../src/entries/raft.js';
-import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
-import { voterIdsIn } from '../../../src/replication/consensus/leader-log/configuration.js';
-import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
-import type { LeaderLogOptions } from '../../../src/replication/consensus/leader-log/options.js';
-import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
-import type { VoteMessage } from '../../../src/replication/raft/messages.js';
+} from '../../../src/entries/raft.ts';
+import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
+import { voterIdsIn } from '../../../src/replication/consensus/leader-log/configuration.ts';
+import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.ts';
+import type { LeaderLogOptions } from '../../../src/replication/consensus/leader-log/options.ts';
+import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.ts';
+import type { VoteMessage } from '../../../src/replication/raft/messages.ts';
 
 /** A message of one type. */
 export type Message<T extends RaftMessage['type']> = Extract<RaftMessage, { type: T }>;

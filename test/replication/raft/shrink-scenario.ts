@@ -1,6 +1,6 @@
-import { shrink } from '../../../src/entries/testing.js';
-import type { Scenario } from './raft-scenario.js';
-import { runScenario, SimulationFailure, type LogModule } from './raft-simulation.js';
+import { shrink } from '../../../src/entries/testing.ts';
+import type { Scenario } from './raft-scenario.ts';
+import { runScenario, SimulationFailure, type LogModule } from './raft-simulation.ts';
 
 /**
  * Shrinks a failing scenario by removing the faults, leader crashes, changes and client actions that the failure does

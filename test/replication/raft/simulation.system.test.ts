@@ -1,12 +1,12 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { isThorough, seedsFor } from '../../support/budget.js';
-import { hasDefaultSeeds } from '../seeds.js';
-import { plant, removeMutant } from '../../support/mutants.js';
-import { raftMutants } from './mutants.js';
-import { scenarioOf, type Scenario } from './raft-scenario.js';
-import { runScenario, type LogModule, type RunResult } from './raft-simulation.js';
-import { shrinkScenario } from './shrink-scenario.js';
-import * as raft from '../../../src/entries/raft.js';
+import { isThorough, seedsFor } from '../../support/budget.ts';
+import { hasDefaultSeeds } from '../seeds.ts';
+import { plant, removeMutant } from '../../support/mutants.ts';
+import { raftMutants } from './mutants.ts';
+import { scenarioOf, type Scenario } from './raft-scenario.ts';
+import { runScenario, type LogModule, type RunResult } from './raft-simulation.ts';
+import { shrinkScenario } from './shrink-scenario.ts';
+import * as raft from '../../../src/entries/raft.ts';
 
 const seeds = seedsFor(6, 1000);
 

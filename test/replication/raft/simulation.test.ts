@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { hashKey128 } from '../../../src/entries/hashing.js';
-import { formatEvent } from '../../../src/entries/testing.js';
-import { seedsFor } from '../../support/budget.js';
-import { hasDefaultSeeds } from '../seeds.js';
-import { scenarioOf, withPrimaries } from './raft-scenario.js';
-import { runScenario } from './raft-simulation.js';
-import * as raft from '../../../src/entries/raft.js';
+import { hashKey128 } from '../../../src/entries/hashing.ts';
+import { formatEvent } from '../../../src/entries/testing.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { hasDefaultSeeds } from '../seeds.ts';
+import { scenarioOf, withPrimaries } from './raft-scenario.ts';
+import { runScenario } from './raft-simulation.ts';
+import * as raft from '../../../src/entries/raft.ts';
 
 describe('Raft in simulation', () => {
   it('delivers the updates of primaries in primary order', () => {

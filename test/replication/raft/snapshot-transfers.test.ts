@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { CheckpointReader, withHeader } from '../../../src/replication/consensus/leader-log/checkpoints.js';
-import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.js';
-import { SnapshotTransfers } from '../../../src/replication/consensus/leader-log/node/snapshots.js';
-import { snapshotHeader } from '../../../src/replication/consensus/leader-log/record-codec.js';
-import { configurationOf } from './script.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { CheckpointReader, withHeader } from '../../../src/replication/consensus/leader-log/checkpoints.ts';
+import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.ts';
+import { SnapshotTransfers } from '../../../src/replication/consensus/leader-log/node/snapshots.ts';
+import { snapshotHeader } from '../../../src/replication/consensus/leader-log/record-codec.ts';
+import { configurationOf } from './script.ts';
 
 const configuration = configurationOf(['a', 'b', 'c']);
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RaftOutput } from '../../../src/entries/raft.js';
-import { configurationOf, entries, Server, type Message, type ServerOptions, type StepResult } from './script.js';
+import type { RaftOutput } from '../../../src/entries/raft.ts';
+import { configurationOf, entries, Server, type Message, type ServerOptions, type StepResult } from './script.ts';
 
 const members = configurationOf(['a', 'b', 'c']);
 

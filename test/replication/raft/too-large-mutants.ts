@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 const suite = 'test/replication/raft/too-large.test.ts';
 const file = 'replication/consensus/leader-log/too-large.ts';

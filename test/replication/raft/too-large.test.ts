@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeId } from '../../../src/entries/core.js';
-import { machineStatus } from '../../../src/replication/consensus/leader-log/node/status.js';
-import { Group, Server, type ServerOptions, type StepResult } from './script.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { machineStatus } from '../../../src/replication/consensus/leader-log/node/status.ts';
+import { Group, Server, type ServerOptions, type StepResult } from './script.ts';
 
 /** Sends the commands that a host issues after dropping an oversized message. */
 function limit(server: Server, peer: NodeId, maxBytes: number): StepResult {

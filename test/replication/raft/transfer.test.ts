@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeId } from '../../../src/entries/core.js';
-import { Group, Server, type ServerOptions, type StepResult } from './script.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { Group, Server, type ServerOptions, type StepResult } from './script.ts';
 
 /** A leader with a stored log, whose followers have all of it. */
 function leader(options: ServerOptions = {}): Server {

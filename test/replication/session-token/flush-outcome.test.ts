@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { ClosedError } from '../../../src/entries/core.js';
-import { SessionReplica } from '../../../src/entries/session-token.js';
+import { ClosedError } from '../../../src/entries/core.ts';
+import { SessionReplica } from '../../../src/entries/session-token.ts';
 
 it('`run` ends as unknown if the flush after the call is refused', async () => {
   let index = 0;

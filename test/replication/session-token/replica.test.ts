@@ -6,10 +6,10 @@ import {
   SessionReplica,
   type Position,
   type SessionReplicaOptions,
-} from '../../../src/entries/session-token.js';
-import { defineState, map, type Replica } from '../../../src/entries/state.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { StateCluster } from '../state/cluster.js';
+} from '../../../src/entries/session-token.ts';
+import { defineState, map, type Replica } from '../../../src/entries/state.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { StateCluster } from '../state/cluster.ts';
 
 /** A replica whose position the test sets. */
 class Shard {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { SessionReplica } from '../../../src/replication/session-token/replica.js';
-import { formatToken, splitToken } from '../../../src/replication/session-token/token.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { SessionReplica } from '../../../src/replication/session-token/replica.ts';
+import { formatToken, splitToken } from '../../../src/replication/session-token/token.ts';
 
 const at = (index: number, epoch = 2) => ({ epoch, index });
 

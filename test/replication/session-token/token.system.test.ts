@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { parseToken, Session } from '../../../src/entries/session-token.js';
-import { at } from './token-setup.js';
+import { parseToken, Session } from '../../../src/entries/session-token.ts';
+import { at } from './token-setup.ts';
 
 describe('session tokens', () => {
   it('are limited to 1000 shards per session', () => {

@@ -8,9 +8,9 @@ import {
   Session,
   splitToken,
   type SessionToken,
-} from '../../../src/entries/session-token.js';
-import { at } from './token-setup.js';
-import { withRetired } from '../../../src/replication/session-token/token.js';
+} from '../../../src/entries/session-token.ts';
+import { at } from './token-setup.ts';
+import { withRetired } from '../../../src/replication/session-token/token.ts';
 
 const position = fc.record({ epoch: fc.nat(3), index: fc.nat(9) });
 const tokens = fc.dictionary(fc.constantFrom('a', 'b c', 'ü=;', '__proto__', 'constructor'), position);

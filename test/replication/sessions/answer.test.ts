@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseAnswer } from '../../../src/replication/sessions/answer.js';
-import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.js';
+import { parseAnswer } from '../../../src/replication/sessions/answer.ts';
+import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.ts';
 
 const opened = { type: 'opened', session: 3, used: false, limits: DEFAULT_LIMITS };
 

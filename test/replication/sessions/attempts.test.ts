@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Attempts, BatchedCalls, withAttempts, type RetriedCall } from '../../../src/replication/sessions/attempts.js';
-import { openSession } from '../../../src/replication/sessions/session.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Attempts, BatchedCalls, withAttempts, type RetriedCall } from '../../../src/replication/sessions/attempts.ts';
+import { openSession } from '../../../src/replication/sessions/session.ts';
 
 const never = (): Promise<never> => new Promise(() => {});
 const lateRequest = (answer: Promise<unknown>) => ({ to: 'a', answer, cancel: vi.fn(), release: vi.fn() });

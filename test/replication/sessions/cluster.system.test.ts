@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom, systemClock } from '../../../src/entries/core.js';
-import { openRequests, type StateMachine } from '../../../src/entries/host.js';
+import { seededRandom, systemClock } from '../../../src/entries/core.ts';
+import { openRequests, type StateMachine } from '../../../src/entries/host.ts';
 import {
   openSession,
   withSessions,
@@ -8,12 +8,12 @@ import {
   type Session,
   type SessionAnswer,
   type SessionMachine,
-} from '../../../src/entries/host/sessions.js';
-import { NotLeaderError } from '../../../src/entries/raft.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { seedsFor } from '../../support/budget.js';
-import { line, Notebook, startCluster } from '../raft/node-cluster.js';
-import { collect, Log } from './ledger.js';
+} from '../../../src/entries/host/sessions.ts';
+import { NotLeaderError } from '../../../src/entries/raft.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { line, Notebook, startCluster } from '../raft/node-cluster.ts';
+import { collect, Log } from './ledger.ts';
 
 type Cluster = Awaited<ReturnType<typeof startCluster>>;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { PeerProblem, Transport } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { RouteAddresses } from '../../../src/replication/sessions/route-addresses.js';
+import type { PeerProblem, Transport } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { RouteAddresses } from '../../../src/replication/sessions/route-addresses.ts';
 
 /** Fakes a transport with one peer, `a`, which may have a configured address. */
 function start(address: string | null) {

@@ -6,10 +6,10 @@ import {
   sessionRules,
   withSessions,
   type SessionMachine,
-} from '../../../src/entries/host/sessions.js';
-import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.js';
-import { budget } from '../../support/budget.js';
-import { bytes, collect, splitChunks, Ledger } from './ledger.js';
+} from '../../../src/entries/host/sessions.ts';
+import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { budget } from '../../support/budget.ts';
+import { bytes, collect, splitChunks, Ledger } from './ledger.ts';
 
 /** A client action: send a new command, retry one, acknowledge the oldest, or send a keep-alive. */
 type Move =

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { resultOf, sessionLimits } from '../../../src/entries/host/sessions.js';
-import type { SessionCommand } from '../../../src/replication/sessions/session-command.js';
-import { budget } from '../../support/budget.js';
-import { Log, refused } from './ledger.js';
+import { resultOf, sessionLimits } from '../../../src/entries/host/sessions.ts';
+import type { SessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { budget } from '../../support/budget.ts';
+import { Log, refused } from './ledger.ts';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;

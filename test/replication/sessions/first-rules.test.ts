@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { sessionLimits } from '../../../src/entries/host/sessions.js';
-import { Log, refused, result } from './ledger.js';
+import { sessionLimits } from '../../../src/entries/host/sessions.ts';
+import { Log, refused, result } from './ledger.ts';
 
 const TIMEOUT = 16_000;
 /** The most that one timestamp can advance the log time. */

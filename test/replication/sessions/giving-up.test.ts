@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { OverloadedError, type Codec } from '../../../src/entries/core.js';
-import { openRequests, type CommittedCommand } from '../../../src/entries/host.js';
-import { openSession, withSessions, type Proposer } from '../../../src/entries/host/sessions.js';
-import { PROTOCOLS, startCluster } from './session-cluster.js';
+import { OverloadedError, type Codec } from '../../../src/entries/core.ts';
+import { openRequests, type CommittedCommand } from '../../../src/entries/host.ts';
+import { openSession, withSessions, type Proposer } from '../../../src/entries/host/sessions.ts';
+import { PROTOCOLS, startCluster } from './session-cluster.ts';
 
 /** A cluster whose members record the first byte of each command, and check it with `check`. */
 async function recording(check: (byte: number, id: string) => void, options = {}) {

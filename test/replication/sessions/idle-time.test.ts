@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { openSession, withSessions, type Proposer } from '../../../src/entries/host/sessions.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
-import { Ledger, Log } from './ledger.js';
-import { PROTOCOLS, startCluster } from './session-cluster.js';
+import { openSession, withSessions, type Proposer } from '../../../src/entries/host/sessions.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { Ledger, Log } from './ledger.ts';
+import { PROTOCOLS, startCluster } from './session-cluster.ts';
 
 const MINUTE = 60_000;
 const DAY = 24 * 60 * MINUTE;

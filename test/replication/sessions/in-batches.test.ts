@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { checkBytes, QuorateError } from '../../../src/entries/core.js';
-import { openRequests, type ReplicatedLog } from '../../../src/entries/host.js';
-import { inBatches, LeaderRoute, serveClients } from '../../../src/entries/host/sessions.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { checkBytes, QuorateError } from '../../../src/entries/core.ts';
+import { openRequests, type ReplicatedLog } from '../../../src/entries/host.ts';
+import { inBatches, LeaderRoute, serveClients } from '../../../src/entries/host/sessions.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 
 interface Setting {
   /** Called with a command's number before a member applies it. */

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { openRequests, type ReplicatedLog } from '../../../src/entries/host.js';
-import { LeaderRoute, serveClients } from '../../../src/entries/host/sessions.js';
-import { NotLeaderError } from '../../../src/entries/raft.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { LeaderNotifier, LEADER_POLL_MS } from '../../../src/replication/sessions/leader-notifier.js';
-import { SilentNetwork } from '../state/silent-network.js';
+import { openRequests, type ReplicatedLog } from '../../../src/entries/host.ts';
+import { LeaderRoute, serveClients } from '../../../src/entries/host/sessions.ts';
+import { NotLeaderError } from '../../../src/entries/raft.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { LeaderNotifier, LEADER_POLL_MS } from '../../../src/replication/sessions/leader-notifier.ts';
+import { SilentNetwork } from '../state/silent-network.ts';
 
 /** A log whose leader the test sets. */
 function fakeLog(id: string, leader: string | null) {

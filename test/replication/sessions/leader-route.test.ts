@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import type { Transport } from '../../../src/entries/core.js';
-import { openRequests, type ReplicatedLog } from '../../../src/entries/host.js';
-import { LeaderRoute, serveClients } from '../../../src/entries/host/sessions.js';
-import { NotLeaderError } from '../../../src/entries/raft.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import type { Transport } from '../../../src/entries/core.ts';
+import { openRequests, type ReplicatedLog } from '../../../src/entries/host.ts';
+import { LeaderRoute, serveClients } from '../../../src/entries/host/sessions.ts';
+import { NotLeaderError } from '../../../src/entries/raft.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 
 /** Starts members of a fake log. Followers redirect to the leader, which responds with its id. */
 function start(leaderOf: (id: string) => string | null, addresses: Readonly<Record<string, string | null>>) {

@@ -1,6 +1,6 @@
-import type { CommittedCommand, StateMachine } from '../../../src/entries/host.js';
-import { withSessions, type SessionAnswer, type SessionMachine } from '../../../src/entries/host/sessions.js';
-import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.js';
+import type { CommittedCommand, StateMachine } from '../../../src/entries/host.ts';
+import { withSessions, type SessionAnswer, type SessionMachine } from '../../../src/entries/host/sessions.ts';
+import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

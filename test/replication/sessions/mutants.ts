@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 const machine = 'test/replication/sessions/with-sessions.test.ts';
 const property = 'test/replication/sessions/exactly-once.test.ts';

@@ -1,5 +1,5 @@
 import { it } from 'vitest';
-import { expectExit } from '../../io/transport/expect-exit.js';
+import { expectExit } from '../../io/transport/expect-exit.ts';
 
 /** Returns a client program with its own in-memory log. It exits with an error unless it reaches its last line. */
 const client = (body: string): string => `

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
-import { seededRandom } from '../../../src/entries/core.js';
-import type { CommittedCommand } from '../../../src/entries/host.js';
-import { plainCommand, sessionLimits, type SessionMachine } from '../../../src/entries/host/sessions.js';
-import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
-import { collect } from './ledger.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import type { CommittedCommand } from '../../../src/entries/host.ts';
+import { plainCommand, sessionLimits, type SessionMachine } from '../../../src/entries/host/sessions.ts';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { collect } from './ledger.ts';
 
 /** Generates a random log, in batches, with every command type of the first version and some invalid bytes. */
 export function randomLog(seed: number): CommittedCommand[][] {

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { openSession, type Proposer } from '../../../src/entries/host/sessions.js';
-import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { openSession, type Proposer } from '../../../src/entries/host/sessions.ts';
+import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 const opened = (session: number) => ({ type: 'opened', session, used: false, limits: DEFAULT_LIMITS }) as const;
 const expired = { type: 'refused', code: 'session-expired' } as const;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { RouteAddresses } from '../../../src/replication/sessions/route-addresses.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { RouteAddresses } from '../../../src/replication/sessions/route-addresses.ts';
 
 /** Fakes a transport that accepts only WebSocket addresses, and is not connected to `a`. */
 function start(given: string | null) {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { httpStatusOf, QuorateError } from '../../../src/entries/core.js';
-import { resultAfter } from '../../../src/replication/sessions/route-errors.js';
+import { httpStatusOf, QuorateError } from '../../../src/entries/core.ts';
+import { resultAfter } from '../../../src/replication/sessions/route-errors.ts';
 
 const firstError = (outcome: 'failed' | 'unknown') => new QuorateError('unavailable', '', { outcome });
 const refusal = new QuorateError('conflict', 'another writer was first');

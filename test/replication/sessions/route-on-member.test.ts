@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { openRequests } from '../../../src/entries/host.js';
-import { LeaderRoute, openSession, serveClients, withSessions } from '../../../src/entries/host/sessions.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { openRequests } from '../../../src/entries/host.ts';
+import { LeaderRoute, openSession, serveClients, withSessions } from '../../../src/entries/host/sessions.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
 
 const IDS = ['a', 'b', 'c'];
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { plainCommand, sessionRules, withSessions } from '../../../src/entries/host/sessions.js';
-import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
-import { randomLog, digest } from './random-log.js';
-import { bytes, collect, splitChunks, Ledger, Log, refused, result } from './ledger.js';
+import { plainCommand, sessionRules, withSessions } from '../../../src/entries/host/sessions.ts';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { randomLog, digest } from './random-log.ts';
+import { bytes, collect, splitChunks, Ledger, Log, refused, result } from './ledger.ts';
 
 /** The digests that version 0.1.0 produced for `randomLog(1)`, `randomLog(2)` and so on. */
 const FIRST_VERSION_DIGESTS = [

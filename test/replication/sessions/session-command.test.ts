@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { withSessions } from '../../../src/entries/host/sessions.js';
+import { withSessions } from '../../../src/entries/host/sessions.ts';
 import {
   encodeSessionCommand,
   parseSessionCommand,
   type SessionCommand,
-} from '../../../src/replication/sessions/session-command.js';
-import { codePoint } from '../../support/code-point.js';
-import { bytes, Ledger } from './ledger.js';
+} from '../../../src/replication/sessions/session-command.ts';
+import { codePoint } from '../../support/code-point.ts';
+import { bytes, Ledger } from './ledger.ts';
 
 const count = fc.oneof(fc.nat(300), fc.maxSafeNat());
 const sequence = count.map((n) => Math.max(n, 1));

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { onTestFinished, describe, expect, it } from 'vitest';
-import { ClosedError, QuorateError, TimeoutError } from '../../../src/entries/core.js';
-import { RequestError, type CallOptions } from '../../../src/entries/host.js';
+import { ClosedError, QuorateError, TimeoutError } from '../../../src/entries/core.ts';
+import { RequestError, type CallOptions } from '../../../src/entries/host.ts';
 import {
   isWorthRepeating,
   openSession,
@@ -9,16 +9,16 @@ import {
   type Proposer,
   type SessionAnswer,
   type SessionOptions,
-} from '../../../src/entries/host/sessions.js';
-import { NotLeaderError } from '../../../src/entries/raft.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+} from '../../../src/entries/host/sessions.ts';
+import { NotLeaderError } from '../../../src/entries/raft.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 import {
   parseSessionCommand,
   type OrderedCommand,
   type SessionCommand,
-} from '../../../src/replication/sessions/session-command.js';
-import { CountingClock } from '../../io/driver/counting-clock.js';
-import { bytes, Log } from './ledger.js';
+} from '../../../src/replication/sessions/session-command.ts';
+import { CountingClock } from '../../io/driver/counting-clock.ts';
+import { bytes, Log } from './ledger.ts';
 
 /**
  * The outcome of an attempt. An `unanswered` attempt is applied, a `lost` one is not, and a `pending` one waits for the

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { sessionLimits, withSessions } from '../../../src/entries/host/sessions.js';
-import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.js';
-import { budget } from '../../support/budget.js';
-import { bytes, collect, splitChunks, Ledger, Log, refused, result } from './ledger.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { sessionLimits, withSessions } from '../../../src/entries/host/sessions.ts';
+import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { budget } from '../../support/budget.ts';
+import { bytes, collect, splitChunks, Ledger, Log, refused, result } from './ledger.ts';
 
 /** Returns a log whose sessions have cached every kind of result. */
 async function populatedLog(): Promise<Log> {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { joinBytes } from '../../../src/entries/core.js';
-import { SnapshotReader } from '../../../src/replication/sessions/snapshot-reader.js';
-import { encodeTable, readTable } from '../../../src/replication/sessions/table-codec.js';
-import { newSession, SessionTable } from '../../../src/replication/sessions/table.js';
-import { splitChunks } from './ledger.js';
+import { joinBytes } from '../../../src/entries/core.ts';
+import { SnapshotReader } from '../../../src/replication/sessions/snapshot-reader.ts';
+import { encodeTable, readTable } from '../../../src/replication/sessions/table-codec.ts';
+import { newSession, SessionTable } from '../../../src/replication/sessions/table.ts';
+import { splitChunks } from './ledger.ts';
 
 it("a session table's rules, limits, time and sessions survive a snapshot round trip", async () => {
   const table = new SessionTable();

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.js';
-import { CachedResult } from '../../../src/replication/sessions/cached-result.js';
-import { encodeTable } from '../../../src/replication/sessions/table-codec.js';
-import { acknowledge, SessionTable } from '../../../src/replication/sessions/table.js';
+import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.ts';
+import { CachedResult } from '../../../src/replication/sessions/cached-result.ts';
+import { encodeTable } from '../../../src/replication/sessions/table-codec.ts';
+import { acknowledge, SessionTable } from '../../../src/replication/sessions/table.ts';
 
 /** A full table of three sessions, each with the results 2, 3 and 9. */
 function fullTable(): SessionTable {

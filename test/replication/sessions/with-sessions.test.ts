@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { plainCommand, resultOf, sessionLimits, withSessions } from '../../../src/entries/host/sessions.js';
-import { bytes, Ledger, Log, refused, result } from './ledger.js';
+import { plainCommand, resultOf, sessionLimits, withSessions } from '../../../src/entries/host/sessions.ts';
+import { bytes, Ledger, Log, refused, result } from './ledger.ts';
 
 describe('a session command', () => {
   it('reaches the state machine with its original payload and log index', async () => {

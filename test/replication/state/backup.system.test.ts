@@ -2,11 +2,11 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { defineState, map } from '../../../src/entries/state.js';
-import { connect, openMember, type ConnectedClient, type Member } from '../../../src/entries/state/node.js';
-import { fetchBackup } from '../../../src/replication/state/node/backup.js';
-import { BACKUP_IDLE_MS, BackupServer, MAX_BACKUPS } from '../../../src/replication/state/node/backup-server.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { defineState, map } from '../../../src/entries/state.ts';
+import { connect, openMember, type ConnectedClient, type Member } from '../../../src/entries/state/node.ts';
+import { fetchBackup } from '../../../src/replication/state/node/backup.ts';
+import { BACKUP_IDLE_MS, BackupServer, MAX_BACKUPS } from '../../../src/replication/state/node/backup-server.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 const state = defineState(
   { values: map<string, string>() },

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { CommittedCommand } from '../../../src/entries/host.js';
-import type { SessionAnswer } from '../../../src/entries/host/sessions.js';
-import { defineState, orderedMap } from '../../../src/entries/state.js';
-import { splitBatch, encodeBatch, stampedBatch } from '../../../src/replication/state/batch.js';
-import type { CallResult } from '../../../src/replication/state/call-result.js';
-import { BATCHES } from '../../../src/replication/state/programs.js';
-import { withTimestamp } from '../../../src/replication/state/calls/stamp.js';
-import { StateLog } from './state-log.js';
+import type { CommittedCommand } from '../../../src/entries/host.ts';
+import type { SessionAnswer } from '../../../src/entries/host/sessions.ts';
+import { defineState, orderedMap } from '../../../src/entries/state.ts';
+import { splitBatch, encodeBatch, stampedBatch } from '../../../src/replication/state/batch.ts';
+import type { CallResult } from '../../../src/replication/state/call-result.ts';
+import { BATCHES } from '../../../src/replication/state/programs.ts';
+import { withTimestamp } from '../../../src/replication/state/calls/stamp.ts';
+import { StateLog } from './state-log.ts';
 
 const state = defineState(
   { notes: orderedMap<number, readonly [text: string, time: number]>() },

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { Batcher } from '../../../src/replication/state/batcher.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { Batcher } from '../../../src/replication/state/batcher.ts';
 
 const [failed, unknown] = (['failed', 'unknown'] as const).map((outcome) => new QuorateError('no', 'no', { outcome }));
 

@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { counter, defineState } from '../../../src/entries/state.js';
-import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.js';
-import { Caller } from '../../../src/replication/state/caller.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { ids, StateCluster } from './cluster.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { counter, defineState } from '../../../src/entries/state.ts';
+import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.ts';
+import { Caller } from '../../../src/replication/state/caller.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { ids, StateCluster } from './cluster.ts';
 
 const adds = defineState({ adds: counter() }, { add: ({ adds }) => adds.add() }, { adds: ({ adds }) => adds.value });
 

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { CapacityMonitor, parseCapacity, percentOf, type Usage } from '../../../src/replication/state/capacity.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { CapacityMonitor, parseCapacity, percentOf, type Usage } from '../../../src/replication/state/capacity.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 const USAGE = { resource: 'jobs', used: 160, limit: 200, remedy: 'delete jobs' };
 const CAPACITY = { ...USAGE, member: 'a', unit: 'bytes', isNearlyFull: true } as const;

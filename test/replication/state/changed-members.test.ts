@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { counter, defineState, type Replica } from '../../../src/entries/state.js';
-import { ids, StateCluster } from './cluster.js';
+import { counter, defineState, type Replica } from '../../../src/entries/state.ts';
+import { ids, StateCluster } from './cluster.ts';
 
 const adds = defineState({ adds: counter() }, { add: ({ adds }) => adds.add() }, { adds: ({ adds }) => adds.value });
 type Cluster = StateCluster<typeof adds>;

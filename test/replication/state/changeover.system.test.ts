@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { defineState, map, type AnyState } from '../../../src/entries/state.js';
-import { CALLS, ids, StateCluster } from './cluster.js';
-import { restoredFrom } from './state-log.js';
+import { defineState, map, type AnyState } from '../../../src/entries/state.ts';
+import { CALLS, ids, StateCluster } from './cluster.ts';
+import { restoredFrom } from './state-log.ts';
 
 const collections = { seats: map<string, string>() };
 const queries = { all: ({ seats }: { seats: { keys(): Iterable<string> } }) => [...seats.keys()] };

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { Clock } from '../../../src/entries/core.js';
-import { counter, defineState } from '../../../src/entries/state.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { ClockCheck } from '../../../src/replication/state/clock-check.js';
-import { StateClock } from '../../../src/replication/state/state-clock.js';
-import { StateCluster } from './cluster.js';
+import type { Clock } from '../../../src/entries/core.ts';
+import { counter, defineState } from '../../../src/entries/state.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { ClockCheck } from '../../../src/replication/state/clock-check.ts';
+import { StateClock } from '../../../src/replication/state/state-clock.ts';
+import { StateCluster } from './cluster.ts';
 
 const state = defineState({ sum: counter() }, { add: ({ sum }) => sum.add() });
 

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { ClockCheck } from '../../../src/replication/state/clock-check.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { ClockCheck } from '../../../src/replication/state/clock-check.ts';
 
 /** Sets up a `ClockCheck` with the given peer clock offsets. Responses take 100 ms; a `null` peer never responds. */
 function setup(ahead: Record<string, number | null>) {

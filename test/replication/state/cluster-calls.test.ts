@@ -1,14 +1,14 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError, TimeoutError } from '../../../src/entries/core.js';
-import { RequestError } from '../../../src/entries/host.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { clusterCalls } from '../../../src/replication/state/cluster/calls.js';
-import { handleClusterRequest } from '../../../src/replication/state/cluster/service.js';
-import { storeNewAddress } from '../../../src/replication/state/node/moved.js';
-import { hasHistory, rejoinAsVoter } from '../../../src/replication/state/node/rejoin.js';
-import { StateService } from '../../../src/replication/state/service.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { QuorateError, TimeoutError } from '../../../src/entries/core.ts';
+import { RequestError } from '../../../src/entries/host.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { clusterCalls } from '../../../src/replication/state/cluster/calls.ts';
+import { handleClusterRequest } from '../../../src/replication/state/cluster/service.ts';
+import { storeNewAddress } from '../../../src/replication/state/node/moved.ts';
+import { hasHistory, rejoinAsVoter } from '../../../src/replication/state/node/rejoin.ts';
+import { StateService } from '../../../src/replication/state/service.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 const removal = { type: 'remove', member: 'c' } as const;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { handleClusterRequest, type ClusterParts } from '../../../src/replication/state/cluster/service.js';
+import { handleClusterRequest, type ClusterParts } from '../../../src/replication/state/cluster/service.ts';
 
 /** A member of a cluster that `a` leads. Requests to `b` fail. */
 function partsOf(id: string): ClusterParts {

@@ -1,11 +1,11 @@
-import { seededRandom, type Channel, type Clock, type NodeId, type Transport } from '../../../src/entries/core.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import type { TestClusterOptions } from '../../../src/entries/state/testing.js';
-import { openClient, openReplica, type AnyState, type Replica, type StateClient } from '../../../src/entries/state.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { seededRandom, type Channel, type Clock, type NodeId, type Transport } from '../../../src/entries/core.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import type { TestClusterOptions } from '../../../src/entries/state/testing.ts';
+import { openClient, openReplica, type AnyState, type Replica, type StateClient } from '../../../src/entries/state.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 export const ids: readonly NodeId[] = ['a', 'b', 'c'];
 

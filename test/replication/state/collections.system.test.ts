@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.js';
-import { StateLog } from './state-log.js';
+import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.ts';
+import { StateLog } from './state-log.ts';
 
 describe('all kinds of collections', () => {
   const state = defineState(

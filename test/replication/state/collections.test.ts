@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.js';
-import { ChangeLog } from '../../../src/replication/state/change-log.js';
-import { budget } from '../../support/budget.js';
-import { StateLog } from './state-log.js';
+import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.ts';
+import { ChangeLog } from '../../../src/replication/state/change-log.ts';
+import { budget } from '../../support/budget.ts';
+import { StateLog } from './state-log.ts';
 
 type Step = readonly [target: string, action: string, key: string, value: number];
 

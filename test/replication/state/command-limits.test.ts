@@ -9,11 +9,11 @@ import {
   queue,
   schedule,
   type AnyState,
-} from '../../../src/entries/state.js';
-import { openTestState } from '../../../src/entries/state/testing.js';
-import { replacedError } from '../../../src/replication/log/log-errors.js';
-import { LostRuns } from '../../../src/replication/state/updates/lost-runs.js';
-import { ids, StateCluster } from './cluster.js';
+} from '../../../src/entries/state.ts';
+import { openTestState } from '../../../src/entries/state/testing.ts';
+import { replacedError } from '../../../src/replication/log/log-errors.ts';
+import { LostRuns } from '../../../src/replication/state/updates/lost-runs.ts';
+import { ids, StateCluster } from './cluster.ts';
 
 describe("a command's result", () => {
   const mails = defineState(

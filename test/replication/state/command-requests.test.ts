@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
-import { isBytes, type NodeId, type Transport } from '../../../src/entries/core.js';
-import { RequestError } from '../../../src/entries/host.js';
-import { isWorthRepeating } from '../../../src/entries/host/sessions.js';
-import { counter, defineState, openClient } from '../../../src/entries/state.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { noBatchesError } from '../../../src/replication/sessions/leader-route.js';
-import { splitBatch, encodeBatch, isBatch } from '../../../src/replication/state/batch.js';
-import { CommandRequests } from '../../../src/replication/state/command-requests.js';
-import { openStateRequests } from '../../../src/replication/state/service.js';
-import { ids, StateCluster } from './cluster.js';
+import { isBytes, type NodeId, type Transport } from '../../../src/entries/core.ts';
+import { RequestError } from '../../../src/entries/host.ts';
+import { isWorthRepeating } from '../../../src/entries/host/sessions.ts';
+import { counter, defineState, openClient } from '../../../src/entries/state.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { noBatchesError } from '../../../src/replication/sessions/leader-route.ts';
+import { splitBatch, encodeBatch, isBatch } from '../../../src/replication/state/batch.ts';
+import { CommandRequests } from '../../../src/replication/state/command-requests.ts';
+import { openStateRequests } from '../../../src/replication/state/service.ts';
+import { ids, StateCluster } from './cluster.ts';
 
 const commands = { add: ({ sum }: { sum: { add(n: number): number } }, n: number) => sum.add(n) };
 const state = defineState({ sum: counter() }, commands);

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { encodeBatch } from '../../../src/replication/state/batch.js';
-import { CommandService } from '../../../src/replication/state/command-service.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { encodeBatch } from '../../../src/replication/state/batch.ts';
+import { CommandService } from '../../../src/replication/state/command-service.ts';
 
 function setup() {
   const log = { read: vi.fn(), propose: vi.fn() };

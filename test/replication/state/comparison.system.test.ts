@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { CommandEffects } from '../../../src/replication/state/calls/comparison.js';
+import { CommandEffects } from '../../../src/replication/state/calls/comparison.ts';
 
 it('`CommandEffects` keeps the last 1000 effects, and ignores a response that is not a list', () => {
   const effects = new CommandEffects();

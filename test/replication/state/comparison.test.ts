@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { EffectComparison, CommandEffects } from '../../../src/replication/state/calls/comparison.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { EffectComparison, CommandEffects } from '../../../src/replication/state/calls/comparison.ts';
 
 function effectsWith(...values: number[]) {
   const effects = new CommandEffects();

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { defineState, map, orderedMap, queue, type CommandState } from 'quorate/state';
 import { openTestCluster, openTestState } from 'quorate/state/testing';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../support/warnings.js';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 const collections = {
   flat: map<number, Uint8Array>(),

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { defineState, map } from '../../../src/entries/state.js';
+import { defineState, map } from '../../../src/entries/state.ts';
 
 it.each<[string, object, object, object]>([
   ['a collection, such as map()', { values: new Map() }, {}, {}],

@@ -1,10 +1,10 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { internalsOf } from '../../../src/replication/log/node-internals.js';
-import { CapacityMonitor } from '../../../src/replication/state/capacity.js';
-import { addDiskGauge } from '../../../src/replication/state/node/disk-gauge.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { internalsOf } from '../../../src/replication/log/node-internals.ts';
+import { CapacityMonitor } from '../../../src/replication/state/capacity.ts';
+import { addDiskGauge } from '../../../src/replication/state/node/disk-gauge.ts';
 
 it.each([
   [3, 10, false],

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { TimeoutError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Dispatcher } from '../../../src/replication/state/updates/dispatcher.js';
+import { TimeoutError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Dispatcher } from '../../../src/replication/state/updates/dispatcher.ts';
 
 /** The dispatcher of the leader `a`, just after a command took 700 ms. */
 async function afterSlowCommand() {

@@ -3,11 +3,11 @@ import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { defineState, map } from '../../../src/entries/state.js';
-import { openMember } from '../../../src/entries/state/node.js';
-import { encodeRecord } from '../../../src/replication/consensus/leader-log/record-codec.js';
-import { wasStartedWithoutJoin } from '../../../src/replication/state/node/forgotten-join.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
+import { defineState, map } from '../../../src/entries/state.ts';
+import { openMember } from '../../../src/entries/state/node.ts';
+import { encodeRecord } from '../../../src/replication/consensus/leader-log/record-codec.ts';
+import { wasStartedWithoutJoin } from '../../../src/replication/state/node/forgotten-join.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
 
 const [a, b] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
 const directory = mkdtempSync(join(tmpdir(), 'quorate-join-'));

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../e2e/process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
 
 it.each([
   ['warns before a growing state exhausts its heap', 'n', /of its heap capacity/],

@@ -1,9 +1,9 @@
 import { syncBuiltinESMExports } from 'node:module';
 import v8 from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
-import { CapacityMonitor } from '../../../src/replication/state/capacity.js';
-import { oldSpaceBytes, usableHeapBytes, watchHeap } from '../../../src/replication/state/node/heap.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { CapacityMonitor } from '../../../src/replication/state/capacity.ts';
+import { oldSpaceBytes, usableHeapBytes, watchHeap } from '../../../src/replication/state/node/heap.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 const MIB = 1024 ** 2;
 

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { sessionLimits } from '../../../src/replication/sessions/session-command.js';
-import { Housekeeping } from '../../../src/replication/state/housekeeping.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { sessionLimits } from '../../../src/replication/sessions/session-command.ts';
+import { Housekeeping } from '../../../src/replication/state/housekeeping.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 it('a leader retries proposing the session limits until they apply, and reports failures', async () => {
   const time = new VirtualTime();

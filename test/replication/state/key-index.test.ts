@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { KeyIndex } from '../../../src/replication/state/collections/key-index.js';
+import { KeyIndex } from '../../../src/replication/state/collections/key-index.ts';
 
 /** Returns every `Map` created during `run`. */
 function mapsOf(run: () => void): Map<unknown, unknown>[] {

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { defineState } from '../../../src/entries/state.js';
-import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
-import { Primary } from '../../../src/replication/state/updates/primary.js';
-import { ids, logs } from './cluster.js';
-import { collections, store } from './mixed-store.js';
+import { defineState } from '../../../src/entries/state.ts';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
+import { Primary } from '../../../src/replication/state/updates/primary.ts';
+import { ids, logs } from './cluster.ts';
+import { collections, store } from './mixed-store.ts';
 
 describe.each(Object.entries(logs))('on %s', (_, options) => {
   it('a command is applied atomically even if its changes exceed the message and proposal limits', async () => {

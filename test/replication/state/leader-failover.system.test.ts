@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom, type NodeId } from '../../../src/entries/core.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { counter, defineState, openClient, openReplicaOn, type Replica } from '../../../src/entries/state.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import type { NodeParts, ReplicaNode } from '../../../src/replication/state/replica.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { ids } from './cluster.js';
-import { SilentNetwork } from './silent-network.js';
+import { seededRandom, type NodeId } from '../../../src/entries/core.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { counter, defineState, openClient, openReplicaOn, type Replica } from '../../../src/entries/state.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import type { NodeParts, ReplicaNode } from '../../../src/replication/state/replica.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { ids } from './cluster.ts';
+import { SilentNetwork } from './silent-network.ts';
 
 const state = defineState({ n: counter() }, { add: ({ n }) => n.add() }, { get: ({ n }) => n.value });
 const members = { a: null, b: null, c: null };

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { finishFormatSwitch } from '../../../src/replication/state/updates/changeover.js';
-import { LogKind } from '../../../src/replication/state/updates/log-kind.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { finishFormatSwitch } from '../../../src/replication/state/updates/changeover.ts';
+import { LogKind } from '../../../src/replication/state/updates/log-kind.ts';
 
 it.each([
   [1, [], true],

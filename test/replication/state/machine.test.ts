@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import type { QuorateError } from '../../../src/entries/core.js';
-import { plainCommand } from '../../../src/entries/host/sessions.js';
-import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
-import { encodeBatch, stampedBatch } from '../../../src/replication/state/batch.js';
-import { withTimestamp } from '../../../src/replication/state/calls/stamp.js';
-import { encodeCall } from '../../../src/replication/state/command.js';
-import type { StateMachineOptions } from '../../../src/replication/state/machine.js';
-import { UPDATES } from '../../../src/replication/state/programs.js';
-import { NOT_APPLIED } from '../../../src/replication/state/updates/update-log.js';
-import { StateLog } from './state-log.js';
+import type { QuorateError } from '../../../src/entries/core.ts';
+import { plainCommand } from '../../../src/entries/host/sessions.ts';
+import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { encodeBatch, stampedBatch } from '../../../src/replication/state/batch.ts';
+import { withTimestamp } from '../../../src/replication/state/calls/stamp.ts';
+import { encodeCall } from '../../../src/replication/state/command.ts';
+import type { StateMachineOptions } from '../../../src/replication/state/machine.ts';
+import { UPDATES } from '../../../src/replication/state/programs.ts';
+import { NOT_APPLIED } from '../../../src/replication/state/updates/update-log.ts';
+import { StateLog } from './state-log.ts';
 
 /** The global `Date`, captured before any test runs a command. */
 const platformDate = Date;

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { defineState } from '../../../src/entries/state.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { ClockCheck } from '../../../src/replication/state/clock-check.js';
-import { CollectionMachine } from '../../../src/replication/state/machine.js';
-import type { Peers } from '../../../src/replication/state/peers.js';
-import { announcement, type ProgramVersionInfo } from '../../../src/replication/state/programs.js';
-import { StateClock } from '../../../src/replication/state/state-clock.js';
-import { LogKind } from '../../../src/replication/state/updates/log-kind.js';
-import { Versions } from '../../../src/replication/state/versions.js';
+import { defineState } from '../../../src/entries/state.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { ClockCheck } from '../../../src/replication/state/clock-check.ts';
+import { CollectionMachine } from '../../../src/replication/state/machine.ts';
+import type { Peers } from '../../../src/replication/state/peers.ts';
+import { announcement, type ProgramVersionInfo } from '../../../src/replication/state/programs.ts';
+import { StateClock } from '../../../src/replication/state/state-clock.ts';
+import { LogKind } from '../../../src/replication/state/updates/log-kind.ts';
+import { Versions } from '../../../src/replication/state/versions.ts';
 
 /**
  * Returns which members serve and which migrate, given the announcements of members 0, 1, ... and data at version 2.

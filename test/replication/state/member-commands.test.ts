@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { defineState, queue } from '../../../src/entries/state.js';
-import { openTestCluster } from '../../../src/entries/state/testing.js';
-import { defineBuiltInState } from '../../../src/replication/state/define.js';
+import { defineState, queue } from '../../../src/entries/state.ts';
+import { openTestCluster } from '../../../src/entries/state/testing.ts';
+import { defineBuiltInState } from '../../../src/replication/state/define.ts';
 
 const collections = { notes: queue<string>() };
 const first = defineState(collections, { release: () => 1, removed: ({ notes }) => void notes.push('removed') });

@@ -3,13 +3,13 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { openRequests } from '../../../src/entries/host.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { defineState, map, type ReplicaNode } from '../../../src/entries/state.js';
-import { connect, openMember, openMemberOn, type MemberOptions } from '../../../src/entries/state/node.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
+import { openRequests } from '../../../src/entries/host.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { defineState, map, type ReplicaNode } from '../../../src/entries/state.ts';
+import { connect, openMember, openMemberOn, type MemberOptions } from '../../../src/entries/state/node.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
 
 const state = defineState(
   { values: map<string, number>() },

@@ -1,4 +1,4 @@
-import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.js';
+import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.ts';
 
 export const collections = {
   values: map<string, unknown>(),

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { seededRandom } from '../../../src/entries/core.js';
-import { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
-import { defineState, map, orderedMap, queue, schedule } from '../../../src/entries/state.js';
-import { openTestCluster, type TestCluster, type TestClusterOptions } from '../../../src/entries/state/testing.js';
-import { budget, seedsFor } from '../../support/budget.js';
-import { logs } from './cluster.js';
-import { Model, runScript, randomScript, summary, type ScriptTarget, type Step } from './model.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
+import { defineState, map, orderedMap, queue, schedule } from '../../../src/entries/state.ts';
+import { openTestCluster, type TestCluster, type TestClusterOptions } from '../../../src/entries/state/testing.ts';
+import { budget, seedsFor } from '../../support/budget.ts';
+import { logs } from './cluster.ts';
+import { Model, runScript, randomScript, summary, type ScriptTarget, type Step } from './model.ts';
 
 /** A committed run of a script. */
 interface Run {

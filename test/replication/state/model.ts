@@ -1,4 +1,4 @@
-import type { Expiry, StateKey } from '../../../src/entries/state.js';
+import type { Expiry, StateKey } from '../../../src/entries/state.ts';
 
 /** The map methods that scripts use. */
 interface ScriptMap extends Iterable<[StateKey, unknown]> {

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import type { AddressRedirect } from '../../../src/io/driver/member-addresses.js';
-import { isolateFromOriginal, storeNewAddress, preferConfigured } from '../../../src/replication/state/node/moved.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import type { AddressRedirect } from '../../../src/io/driver/member-addresses.ts';
+import { isolateFromOriginal, storeNewAddress, preferConfigured } from '../../../src/replication/state/node/moved.ts';
 
 const dialed = (redirect: AddressRedirect, stored: Record<string, string>) =>
   redirect(Object.entries(stored).map(([id, address]) => ({ id, address }))).map(({ address }) => address);

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { defineState, map, openClient, openReplicaOn } from '../../../src/entries/state.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ids, StateCluster } from './cluster.js';
+import { defineState, map, openClient, openReplicaOn } from '../../../src/entries/state.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ids, StateCluster } from './cluster.ts';
 
 const state = defineState({ values: map<string, number>() }, {});
 const d = { id: 'd', address: null };

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { counter, defineState, map, openReplica, schedule } from '../../../src/entries/state.js';
-import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.js';
-import { createTransport } from '../../../src/entries/transport/custom.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { counter, defineState, map, openReplica, schedule } from '../../../src/entries/state.ts';
+import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.ts';
+import { createTransport } from '../../../src/entries/transport/custom.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 const ids = ['a', 'b', 'c'];
 const TIMERS = 6000;

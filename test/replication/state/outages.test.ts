@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { defineState } from '../../../src/entries/state.js';
-import { openTestCluster } from '../../../src/entries/state/testing.js';
-import { collections, collectResults, querySpy, state } from './watch-setup.js';
+import { defineState } from '../../../src/entries/state.ts';
+import { openTestCluster } from '../../../src/entries/state/testing.ts';
+import { collections, collectResults, querySpy, state } from './watch-setup.ts';
 
 it('queries and new watches do not see an entry that expired during an outage', async () => {
   await using cluster = await openTestCluster(state, { seed: 1 });

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import type { CommandAnswer } from '../../../src/replication/state/call-result.js';
-import { UpdateSender } from '../../../src/replication/state/updates/outbox.js';
-import { decodePart, type UpdatePart } from '../../../src/replication/state/updates/update.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import type { CommandAnswer } from '../../../src/replication/state/call-result.ts';
+import { UpdateSender } from '../../../src/replication/state/updates/outbox.ts';
+import { decodePart, type UpdatePart } from '../../../src/replication/state/updates/update.ts';
 
 /** Sends an update in parts of 1000 bytes, of which three fit into the window. */
 function sendUpdate(bytes: number) {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { counter, defineState, map, schedule } from '../../../src/entries/state.js';
-import { openTestCluster } from '../../../src/entries/state/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ids, StateCluster } from './cluster.js';
+import { counter, defineState, map, schedule } from '../../../src/entries/state.ts';
+import { openTestCluster } from '../../../src/entries/state/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ids, StateCluster } from './cluster.ts';
 
 const MINUTE = 60_000;
 const diary = defineState(

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Outages } from '../../../src/replication/state/outages.js';
-import { isOverdue } from '../../../src/replication/state/overdue.js';
+import { Outages } from '../../../src/replication/state/outages.ts';
+import { isOverdue } from '../../../src/replication/state/overdue.ts';
 
 it.each([
   ['an entry that expired after the last commit', 0, false, true],

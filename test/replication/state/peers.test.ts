@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Peers } from '../../../src/replication/state/peers.js';
+import { Peers } from '../../../src/replication/state/peers.ts';
 
 function peersOf(...peers: object[]) {
   const log = { status: () => ({ members: [...'abc'], addresses: { a: null, b: null, c: null, d: null } }) };

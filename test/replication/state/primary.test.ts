@@ -1,19 +1,19 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { plainCommand } from '../../../src/entries/host/sessions.js';
-import { counter, defineState, map, queue, schedule } from '../../../src/entries/state.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
-import type { CommandAnswer } from '../../../src/replication/state/call-result.js';
-import { encodeCall } from '../../../src/replication/state/command.js';
-import { isOverdue } from '../../../src/replication/state/overdue.js';
-import { UPDATES } from '../../../src/replication/state/programs.js';
-import { Primary, type PrimaryOptions } from '../../../src/replication/state/updates/primary.js';
-import { StateLog } from './state-log.js';
-import { Epoch } from '../../../src/replication/state/updates/epoch.js';
-import { LostRuns } from '../../../src/replication/state/updates/lost-runs.js';
-import { encodePart } from '../../../src/replication/state/updates/update.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { plainCommand } from '../../../src/entries/host/sessions.ts';
+import { counter, defineState, map, queue, schedule } from '../../../src/entries/state.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import type { CommandAnswer } from '../../../src/replication/state/call-result.ts';
+import { encodeCall } from '../../../src/replication/state/command.ts';
+import { isOverdue } from '../../../src/replication/state/overdue.ts';
+import { UPDATES } from '../../../src/replication/state/programs.ts';
+import { Primary, type PrimaryOptions } from '../../../src/replication/state/updates/primary.ts';
+import { StateLog } from './state-log.ts';
+import { Epoch } from '../../../src/replication/state/updates/epoch.ts';
+import { LostRuns } from '../../../src/replication/state/updates/lost-runs.ts';
+import { encodePart } from '../../../src/replication/state/updates/update.ts';
 
 const state = defineState(
   { values: map<string, string>(), line: queue<string>(), sum: counter(), timers: schedule() },

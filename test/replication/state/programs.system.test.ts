@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { announcement, Programs } from '../../../src/replication/state/programs.js';
+import { announcement, Programs } from '../../../src/replication/state/programs.ts';
 
 it('`Programs` tracks at most 256 members', () => {
   const programs = new Programs({}, false);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { defineState, type AnyState } from '../../../src/entries/state.js';
-import { Programs } from '../../../src/replication/state/programs.js';
-import { CALLS, StateCluster } from './cluster.js';
+import { defineState, type AnyState } from '../../../src/entries/state.ts';
+import { Programs } from '../../../src/replication/state/programs.ts';
+import { CALLS, StateCluster } from './cluster.ts';
 
 it.each([
   ['fewer commands', defineState({}, { kept() {} })],

@@ -2,9 +2,9 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { checkClusterName, removeOldIncarnation, readyAsVoter } from '../../../src/replication/state/node/rejoin.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { checkClusterName, removeOldIncarnation, readyAsVoter } from '../../../src/replication/state/node/rejoin.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 /** Sets up member b with a journal in which another group has entries at `indexes`, next to an unrelated user file. */
 async function rejoiningMember(problem: object, indexes = [1]) {

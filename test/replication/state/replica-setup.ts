@@ -1,4 +1,4 @@
-import { counter, defineState, map } from '../../../src/entries/state.js';
+import { counter, defineState, map } from '../../../src/entries/state.ts';
 
 export const store = defineState(
   { values: map<string, number>(), adds: counter() },

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { counter, defineState, openClient } from '../../../src/entries/state.js';
-import { CountingClock } from '../../io/driver/counting-clock.js';
-import { intercept } from '../../io/requests/intercept.js';
-import { budget, isThorough } from '../../support/budget.js';
-import { FEW_HEARTBEATS, ids, StateCluster } from './cluster.js';
-import { store } from './replica-setup.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { counter, defineState, openClient } from '../../../src/entries/state.ts';
+import { CountingClock } from '../../io/driver/counting-clock.ts';
+import { intercept } from '../../io/requests/intercept.ts';
+import { budget, isThorough } from '../../support/budget.ts';
+import { FEW_HEARTBEATS, ids, StateCluster } from './cluster.ts';
+import { store } from './replica-setup.ts';
 
 describe('the log of a state', () => {
   it('batches 100 concurrent commands into fewer than 10 entries', async () => {

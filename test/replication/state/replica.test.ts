@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { QuorateError } from '../../../src/entries/core.js';
-import { NotLeaderError } from '../../../src/entries/host.js';
-import { defineState, map, openClient } from '../../../src/entries/state.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { CALLS, ids, StateCluster } from './cluster.js';
-import { store } from './replica-setup.js';
+import type { QuorateError } from '../../../src/entries/core.ts';
+import { NotLeaderError } from '../../../src/entries/host.ts';
+import { defineState, map, openClient } from '../../../src/entries/state.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { CALLS, ids, StateCluster } from './cluster.ts';
+import { store } from './replica-setup.ts';
 
 describe('the members of a state', () => {
   it('each serve commands and queries, whether leader or follower', async () => {

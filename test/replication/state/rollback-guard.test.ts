@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { RollbackGuard } from '../../../src/replication/state/rollback-guard.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { RollbackGuard } from '../../../src/replication/state/rollback-guard.ts';
 
 function open() {
   const options = {

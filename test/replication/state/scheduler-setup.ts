@@ -7,7 +7,7 @@ import {
   schedule,
   type Expiry,
   type ScheduleOptions,
-} from '../../../src/entries/state.js';
+} from '../../../src/entries/state.ts';
 
 export const collections = {
   values: map<string, number>(),

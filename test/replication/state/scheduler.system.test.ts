@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { openTestCluster } from '../../../src/entries/state/testing.js';
-import { state } from './scheduler-setup.js';
-import { ids } from './cluster.js';
+import { openTestCluster } from '../../../src/entries/state/testing.ts';
+import { state } from './scheduler-setup.ts';
+import { ids } from './cluster.ts';
 
 describe('an entry with an expiry', () => {
   it('expires after a restart from a snapshot, and under another leader', async () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { defineState, type Expiry } from '../../../src/entries/state.js';
-import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
-import { collections, state } from './scheduler-setup.js';
+import { defineState, type Expiry } from '../../../src/entries/state.ts';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
+import { collections, state } from './scheduler-setup.ts';
 
 describe('an entry with an expiry', () => {
   it('is deleted automatically at its expiry time, and no earlier', async () => {

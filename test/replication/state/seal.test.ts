@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { ByteReader, ByteWriter } from '../../../src/base/codec/bytes.js';
-import { readValue, writeValue } from '../../../src/replication/state/values.js';
-import { seal } from '../../../src/replication/state/seal.js';
-import { budget } from '../../support/budget.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { ByteReader, ByteWriter } from '../../../src/base/codec/bytes.ts';
+import { readValue, writeValue } from '../../../src/replication/state/values.ts';
+import { seal } from '../../../src/replication/state/seal.ts';
+import { budget } from '../../support/budget.ts';
 
 class Money {
   readonly amount = 1;

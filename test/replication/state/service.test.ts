@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { EFFECTS, StateService, TIME_OF_DAY } from '../../../src/replication/state/service.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { EFFECTS, StateService, TIME_OF_DAY } from '../../../src/replication/state/service.ts';
 
 const bytes = Uint8Array.of(1);
 const { signal } = new AbortController();

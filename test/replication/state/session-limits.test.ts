@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { counter, defineState, openClient, openReplica, type ReplicaOptions } from '../../../src/entries/state.js';
-import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { counter, defineState, openClient, openReplica, type ReplicaOptions } from '../../../src/entries/state.ts';
+import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 const state = defineState({ votes: counter() }, { vote: ({ votes }) => votes.add(1) });
 

@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { onNodeFailure, notifyNodeFailure } from '../../../src/replication/log/node-failure.js';
-import { internalsOf } from '../../../src/replication/log/node-internals.js';
-import type { CommittedCommand } from '../../../src/replication/log/state-machine.js';
-import { guestNode, SharedMachine } from '../../../src/replication/state/shared-log.js';
+import { onNodeFailure, notifyNodeFailure } from '../../../src/replication/log/node-failure.ts';
+import { internalsOf } from '../../../src/replication/log/node-internals.ts';
+import type { CommittedCommand } from '../../../src/replication/log/state-machine.ts';
+import { guestNode, SharedMachine } from '../../../src/replication/state/shared-log.ts';
 
 function share(count: number) {
   const machines = Array.from({ length: count }, (_, number) => ({

@@ -1,6 +1,6 @@
-import { trySend, type Channel, type Transport } from '../../../src/base/core/transport.js';
-import type { NodeId } from '../../../src/entries/core.js';
-import { MemoryNetwork, type MemoryTransportOptions } from '../../../src/entries/transport/memory.js';
+import { trySend, type Channel, type Transport } from '../../../src/base/core/transport.ts';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { MemoryNetwork, type MemoryTransportOptions } from '../../../src/entries/transport/memory.ts';
 
 /** A network on which a node can freeze: its messages are dropped in both directions, but its connections stay open. */
 export class SilentNetwork extends MemoryNetwork {

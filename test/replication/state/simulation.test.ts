@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { counter, defineState, map, orderedMap, queue, schedule } from '../../../src/entries/state.js';
-import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
-import { budget, FIRST_SEED, isThorough } from '../../support/budget.js';
-import { logs } from './cluster.js';
+import { counter, defineState, map, orderedMap, queue, schedule } from '../../../src/entries/state.ts';
+import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.ts';
+import { budget, FIRST_SEED, isThorough } from '../../support/budget.ts';
+import { logs } from './cluster.ts';
 
 /** A call's random UUID, the release that ran it, and its sequence number. */
 type Draw = readonly [uuid: string, release: number, place: number];

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { ChangeLog } from '../../../src/replication/state/change-log.js';
-import { map, type ReplicatedMap } from '../../../src/replication/state/collections/map.js';
-import { defineState } from '../../../src/replication/state/define.js';
-import { Store } from '../../../src/replication/state/store.js';
-import { encodeSnapshot, readSnapshot, type NamedCollection } from '../../../src/replication/state/snapshot.js';
-import { budget } from '../../support/budget.js';
+import { ChangeLog } from '../../../src/replication/state/change-log.ts';
+import { map, type ReplicatedMap } from '../../../src/replication/state/collections/map.ts';
+import { defineState } from '../../../src/replication/state/define.ts';
+import { Store } from '../../../src/replication/state/store.ts';
+import { encodeSnapshot, readSnapshot, type NamedCollection } from '../../../src/replication/state/snapshot.ts';
+import { budget } from '../../support/budget.ts';
 
 const head = { time: 5, programs: { a: ['put'] } };
 

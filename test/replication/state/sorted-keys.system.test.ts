@@ -1,7 +1,7 @@
 import fc from 'fast-check';
-import type { Key } from '../../../src/entries/core.js';
-import { isBefore } from '../../../src/replication/state/collections/keys.js';
-import { SortedKeys } from '../../../src/replication/state/collections/sorted-keys.js';
+import type { Key } from '../../../src/entries/core.ts';
+import { isBefore } from '../../../src/replication/state/collections/keys.ts';
+import { SortedKeys } from '../../../src/replication/state/collections/sorted-keys.ts';
 import { describe, expect, it } from 'vitest';
 
 /** A small alphabet, so that strings share prefixes. It includes NUL, and code units on both sides of 0xff. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SortedKeys } from '../../../src/replication/state/collections/sorted-keys.js';
+import { SortedKeys } from '../../../src/replication/state/collections/sorted-keys.ts';
 
 it.each(['', 'sixsix'])(
   'finds keys with non-ASCII characters after the infix "%s", under inserts and removals',

@@ -1,9 +1,9 @@
 import { deepStrictEqual, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { isBefore, type Range } from '../../../src/replication/state/collections/keys.js';
-import { entriesOf, SortedPages } from '../../../src/replication/state/collections/sorted-pages.js';
-import { budget } from '../../support/budget.js';
+import { isBefore, type Range } from '../../../src/replication/state/collections/keys.ts';
+import { entriesOf, SortedPages } from '../../../src/replication/state/collections/sorted-pages.ts';
+import { budget } from '../../support/budget.ts';
 
 /** A reference model: a plain map that is sorted on each read. */
 class SortedMapModel {

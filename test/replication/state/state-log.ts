@@ -1,14 +1,14 @@
-import type { Journal } from '../../../src/entries/core.js';
-import type { CommittedCommand } from '../../../src/entries/host.js';
-import { plainCommand, resultOf, type SessionAnswer } from '../../../src/entries/host/sessions.js';
-import type { AnyState } from '../../../src/entries/state.js';
-import { checkpointChunks } from '../../../src/io/driver/checkpoint.js';
-import { openSnapshot } from '../../../src/replication/log/snapshot-header.js';
-import { toError, unwrapResult, type CallResult } from '../../../src/replication/state/call-result.js';
-import { encodeCall } from '../../../src/replication/state/command.js';
-import { CollectionMachine, type StateMachineOptions } from '../../../src/replication/state/machine.js';
-import { announcement } from '../../../src/replication/state/programs.js';
-import { withTimestamp } from '../../../src/replication/state/calls/stamp.js';
+import type { Journal } from '../../../src/entries/core.ts';
+import type { CommittedCommand } from '../../../src/entries/host.ts';
+import { plainCommand, resultOf, type SessionAnswer } from '../../../src/entries/host/sessions.ts';
+import type { AnyState } from '../../../src/entries/state.ts';
+import { checkpointChunks } from '../../../src/io/driver/checkpoint.ts';
+import { openSnapshot } from '../../../src/replication/log/snapshot-header.ts';
+import { toError, unwrapResult, type CallResult } from '../../../src/replication/state/call-result.ts';
+import { encodeCall } from '../../../src/replication/state/command.ts';
+import { CollectionMachine, type StateMachineOptions } from '../../../src/replication/state/machine.ts';
+import { announcement } from '../../../src/replication/state/programs.ts';
+import { withTimestamp } from '../../../src/replication/state/calls/stamp.ts';
 
 /** A single-member in-memory log that applies commands immediately. */
 export class StateLog {

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { defineState, map, queue, schedule, type CommandState } from '../../../src/entries/state.js';
-import { combineStates } from '../../../src/replication/state/combine.js';
-import { Store } from '../../../src/replication/state/store.js';
-import { catchWarnings } from '../../support/warnings.js';
+import { defineState, map, queue, schedule, type CommandState } from '../../../src/entries/state.ts';
+import { combineStates } from '../../../src/replication/state/combine.ts';
+import { Store } from '../../../src/replication/state/store.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 const collections = {
   values: map<string, { name: string; note: null; bytes: Uint8Array } | number>(),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { defineState, map, queue } from '../../../src/entries/state.js';
-import { copyForStorage } from '../../../src/replication/state/collections/stored-value.js';
-import { StateLog } from './state-log.js';
+import { defineState, map, queue } from '../../../src/entries/state.ts';
+import { copyForStorage } from '../../../src/replication/state/collections/stored-value.ts';
+import { StateLog } from './state-log.ts';
 
 describe('copyForStorage', () => {
   it('copies byte arrays into non-overlapping memory with little overhead', () => {

@@ -1,5 +1,5 @@
-import { defineState, map } from '../../../src/entries/state.js';
-import type { TestCluster } from '../../../src/entries/state/testing.js';
+import { defineState, map } from '../../../src/entries/state.ts';
+import type { TestCluster } from '../../../src/entries/state/testing.ts';
 
 export const YEAR_MS = 365 * 86_400_000;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { openTestCluster } from '../../../src/entries/state/testing.js';
-import { ids } from './cluster.js';
-import { timeErrorOf, restartAll, state, YEAR_MS } from './time-setup.js';
+import { openTestCluster } from '../../../src/entries/state/testing.ts';
+import { ids } from './cluster.ts';
+import { timeErrorOf, restartAll, state, YEAR_MS } from './time-setup.ts';
 
 describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms', (ms) => {
   it.each(ids)(

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
-import { budget } from '../../support/budget.js';
-import { FEW_HEARTBEATS, ids } from './cluster.js';
-import { YEAR_MS, state, timeErrorOf } from './time-setup.js';
-import { restartAll } from './time-setup.js';
+import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.ts';
+import { budget } from '../../support/budget.ts';
+import { FEW_HEARTBEATS, ids } from './cluster.ts';
+import { YEAR_MS, state, timeErrorOf } from './time-setup.ts';
+import { restartAll } from './time-setup.ts';
 
 describe.each([YEAR_MS, -YEAR_MS])('a sudden jump of all clocks by %i ms', (ms) => {
   it.each(budget([3], [1, 3]))('does not affect `context.time` for the next command (%i members)', async (members) => {

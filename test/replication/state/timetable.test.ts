@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { ChangeLog } from '../../../src/replication/state/change-log.js';
-import { Timetable } from '../../../src/replication/state/collections/timetable.js';
+import { ChangeLog } from '../../../src/replication/state/change-log.ts';
+import { Timetable } from '../../../src/replication/state/collections/timetable.ts';
 
 it("`Timetable` counts a map's entries that expire before a given time, for times in any order", () => {
   const timetable = new Timetable(new ChangeLog());

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { checkIdentity } from '../../../src/io/transport/tcp/tls-options.js';
-import { fromFiles, reloadingTls, TlsReloader, type TlsFiles } from '../../../src/replication/state/node/tls-files.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { authority } from '../../io/transport/tls-setup.js';
+import { checkIdentity } from '../../../src/io/transport/tcp/tls-options.ts';
+import { fromFiles, reloadingTls, TlsReloader, type TlsFiles } from '../../../src/replication/state/node/tls-files.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { authority } from '../../io/transport/tls-setup.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-tls-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { defineState, map, orderedMap, type Range, type StateKey } from '../../../src/entries/state.js';
-import { IntervalTree, type Span } from '../../../src/replication/state/watches/interval-tree.js';
-import { budget } from '../../support/budget.js';
-import { StateLog } from './state-log.js';
+import { defineState, map, orderedMap, type Range, type StateKey } from '../../../src/entries/state.ts';
+import { IntervalTree, type Span } from '../../../src/replication/state/watches/interval-tree.ts';
+import { budget } from '../../support/budget.ts';
+import { StateLog } from './state-log.ts';
 
 const state = defineState(
   { ordered: orderedMap<StateKey, 1>(), plain: map<StateKey, 1>() },

@@ -19,7 +19,7 @@ import {
   type ReplicatedQueue,
   type ReplicatedSchedule,
   type StateClient,
-} from '../../../src/entries/state.js';
+} from '../../../src/entries/state.ts';
 
 /** The compiler checks the body, which never runs. */
 function compiles(name: string, body: (...args: never[]) => unknown): void {

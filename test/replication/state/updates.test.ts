@@ -1,18 +1,18 @@
 import { describe, expect, it, vi } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { plainCommand } from '../../../src/entries/host/sessions.js';
-import { defineState, map, openReplica, queue, type AnyState } from '../../../src/entries/state.js';
-import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { withTimestamp } from '../../../src/replication/state/calls/stamp.js';
-import { encodeCall } from '../../../src/replication/state/command.js';
-import { EPOCH_START, encodePart } from '../../../src/replication/state/updates/update.js';
-import { budget } from '../../support/budget.js';
-import { ids, logs, StateCluster } from './cluster.js';
-import { collections, store } from './mixed-store.js';
-import { restoredFrom } from './state-log.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { plainCommand } from '../../../src/entries/host/sessions.ts';
+import { defineState, map, openReplica, queue, type AnyState } from '../../../src/entries/state.ts';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { withTimestamp } from '../../../src/replication/state/calls/stamp.ts';
+import { encodeCall } from '../../../src/replication/state/command.ts';
+import { EPOCH_START, encodePart } from '../../../src/replication/state/updates/update.ts';
+import { budget } from '../../support/budget.ts';
+import { ids, logs, StateCluster } from './cluster.ts';
+import { collections, store } from './mixed-store.ts';
+import { restoredFrom } from './state-log.ts';
 
 describe.each(Object.entries(logs).slice(0, budget(1, 3)))('on %s', (_, options) => {
   it('a release that changes a command does not alter acknowledged writes', async () => {

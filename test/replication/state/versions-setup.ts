@@ -6,9 +6,9 @@ import {
   orderedMap,
   type AnyState,
   type VersionOptions,
-} from '../../../src/entries/state.js';
-import type { TestCluster } from '../../../src/entries/state/testing.js';
-import { ids } from './cluster.js';
+} from '../../../src/entries/state.ts';
+import type { TestCluster } from '../../../src/entries/state/testing.ts';
+import { ids } from './cluster.ts';
 
 export const stateV1 = defineState(
   { seats: map<string, string>(), migrations: counter() },

@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { RaftNode } from '../../../src/entries/raft.js';
-import { defineState, schedule, type AnyState } from '../../../src/entries/state.js';
-import { openTestCluster } from '../../../src/entries/state/testing.js';
-import { seedsFor } from '../../support/budget.js';
-import { ids, StateCluster } from './cluster.js';
-import { dataVersions, deploy, stateV1, stateV2, type Cluster } from './versions-setup.js';
+import type { RaftNode } from '../../../src/entries/raft.ts';
+import { defineState, schedule, type AnyState } from '../../../src/entries/state.ts';
+import { openTestCluster } from '../../../src/entries/state/testing.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { ids, StateCluster } from './cluster.ts';
+import { dataVersions, deploy, stateV1, stateV2, type Cluster } from './versions-setup.ts';
 
 describe("a leader whose state version differs from the data's", () => {
   const timed = defineState(stateV1.collections, stateV1.commands, stateV1.queries, { version: 2 });

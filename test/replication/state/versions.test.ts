@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
-import { defineState, map, type AnyState, type VersionOptions } from '../../../src/entries/state.js';
-import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
-import { Peers } from '../../../src/replication/state/peers.js';
-import { UpdateSender } from '../../../src/replication/state/updates/outbox.js';
-import { Versions } from '../../../src/replication/state/versions.js';
-import { budget, seedsFor } from '../../support/budget.js';
-import { ids, logs, StateCluster } from './cluster.js';
-import { stateV1, type collections } from './versions-setup.js';
-import { dataVersions, deploy, migrations, stateV2, stateV2With, type Cluster } from './versions-setup.js';
+import { defineState, map, type AnyState, type VersionOptions } from '../../../src/entries/state.ts';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
+import { Peers } from '../../../src/replication/state/peers.ts';
+import { UpdateSender } from '../../../src/replication/state/updates/outbox.ts';
+import { Versions } from '../../../src/replication/state/versions.ts';
+import { budget, seedsFor } from '../../support/budget.ts';
+import { ids, logs, StateCluster } from './cluster.ts';
+import { stateV1, type collections } from './versions-setup.ts';
+import { dataVersions, deploy, migrations, stateV2, stateV2With, type Cluster } from './versions-setup.ts';
 
 const { send } = UpdateSender.prototype;
 

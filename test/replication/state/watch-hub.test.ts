@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { defineState, orderedMap } from '../../../src/entries/state.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { unwrapResult } from '../../../src/replication/state/call-result.js';
-import { encodeCall } from '../../../src/replication/state/command.js';
-import { WatchHub } from '../../../src/replication/state/watches/hub.js';
-import { StateLog } from './state-log.js';
+import { defineState, orderedMap } from '../../../src/entries/state.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { unwrapResult } from '../../../src/replication/state/call-result.ts';
+import { encodeCall } from '../../../src/replication/state/command.ts';
+import { WatchHub } from '../../../src/replication/state/watches/hub.ts';
+import { StateLog } from './state-log.ts';
 
 const state = defineState(
   { values: orderedMap<string, number>() },

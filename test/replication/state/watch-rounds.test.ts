@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { counter, defineState } from '../../../src/entries/state.js';
-import { openTestCluster } from '../../../src/entries/state/testing.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { WatchForwarder } from '../../../src/replication/state/watches/forwarder.js';
-import { READ } from '../../../src/replication/state/watches/protocol.js';
-import { HeldRounds, SentRounds } from '../../../src/replication/state/watches/rounds.js';
-import { collectResults, state } from './watch-setup.js';
+import { counter, defineState } from '../../../src/entries/state.ts';
+import { openTestCluster } from '../../../src/entries/state/testing.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { WatchForwarder } from '../../../src/replication/state/watches/forwarder.ts';
+import { READ } from '../../../src/replication/state/watches/protocol.ts';
+import { HeldRounds, SentRounds } from '../../../src/replication/state/watches/rounds.ts';
+import { collectResults, state } from './watch-setup.ts';
 
 it('a watch recovers a lost response within two probe intervals', async () => {
   await using cluster = await openTestCluster(state, { members: 1 });

@@ -7,8 +7,8 @@ import {
   orderedMap,
   queue,
   type QueryWatch,
-} from '../../../src/entries/state.js';
-import type { TestTime } from '../../../src/entries/state/testing.js';
+} from '../../../src/entries/state.ts';
+import type { TestTime } from '../../../src/entries/state/testing.ts';
 
 export const querySpy = vi.fn();
 const tracked = <Value>(value: Value): Value => (querySpy(), value);

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { defineState } from '../../../src/entries/state.js';
-import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
-import { intercept } from '../../io/requests/intercept.js';
-import { ids, StateCluster } from './cluster.js';
-import { collections, collectResults, querySpy, state } from './watch-setup.js';
+import { defineState } from '../../../src/entries/state.ts';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
+import { intercept } from '../../io/requests/intercept.ts';
+import { ids, StateCluster } from './cluster.ts';
+import { collections, collectResults, querySpy, state } from './watch-setup.ts';
 
 describe("a client's watch", () => {
   it.each(ids)('continues when %s crashes', async (id) => {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
-import { ids, StateCluster } from './cluster.js';
-import { querySpy, state, collectResults } from './watch-setup.js';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { READ } from '../../../src/replication/state/watches/protocol.js';
-import { Watches } from '../../../src/replication/state/watches/watches.js';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
+import { ids, StateCluster } from './cluster.ts';
+import { querySpy, state, collectResults } from './watch-setup.ts';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { READ } from '../../../src/replication/state/watches/protocol.ts';
+import { Watches } from '../../../src/replication/state/watches/watches.ts';
 
 describe('a watch', () => {
   it.each<[string, unknown[], string, unknown[], unknown[]]>([

@@ -1,14 +1,14 @@
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import type { NodeId } from '../../../src/entries/core.js';
-import { defineState, map, openClient, openReplica, type Replica } from '../../../src/entries/state.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { openWebSocketTransport } from '../../../src/entries/transport/websocket.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { defineState, map, openClient, openReplica, type Replica } from '../../../src/entries/state.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket.ts';
 import {
   openWebSocketTransport as listen,
   type WebSocketTransport,
-} from '../../../src/entries/transport/websocket/node.js';
+} from '../../../src/entries/transport/websocket/node.ts';
 
 const state = defineState(
   { values: map<string, number>() },

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { create, parseMessage, type ElectionMessage, type ZabState } from '../../../src/entries/zab.js';
-import { seedsFor } from '../../support/budget.js';
-import { hasDefaultSeeds, namingSeed } from '../seeds.js';
-import { SMALL_LIMITS, RandomInputs, type ElectionMessages } from '../raft/random-inputs.js';
-import { Server } from './script.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { create, parseMessage, type ElectionMessage, type ZabState } from '../../../src/entries/zab.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { hasDefaultSeeds, namingSeed } from '../seeds.ts';
+import { SMALL_LIMITS, RandomInputs, type ElectionMessages } from '../raft/random-inputs.ts';
+import { Server } from './script.ts';
 
 type Messages = ElectionMessages<ElectionMessage, ZabState>;
 

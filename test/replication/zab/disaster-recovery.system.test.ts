@@ -1,15 +1,15 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { openStoreReplicaOn } from '../../../src/entries/coordination/embedded.js';
-import { defineState, map } from '../../../src/entries/state.js';
-import { openMember, openMemberOn, type MemberOptions } from '../../../src/entries/state/node.js';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
+import { openStoreReplicaOn } from '../../../src/entries/coordination/embedded.ts';
+import { defineState, map } from '../../../src/entries/state.ts';
+import { openMember, openMemberOn, type MemberOptions } from '../../../src/entries/state/node.ts';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { runCommand } from '../../../src/tools/cli/run.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
 
 const state = defineState(
   { indexes: map<string, number>() },

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { entries } from '../raft/script.js';
-import { FIVE, receivers, Server } from './script.js';
+import { entries } from '../raft/script.ts';
+import { FIVE, receivers, Server } from './script.ts';
 
 type Options = ConstructorParameters<typeof Server>[1];
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { initialState } from '../../../src/entries/zab.js';
-import { entries } from '../raft/script.js';
-import { Ensemble, FIVE, receivers, Server } from './script.js';
+import { initialState } from '../../../src/entries/zab.ts';
+import { entries } from '../raft/script.ts';
+import { Ensemble, FIVE, receivers, Server } from './script.ts';
 
 function looking(...[id, options]: ConstructorParameters<typeof Server>): Server {
   const server = new Server(id, { log: [1, 1], ...options });

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 type Row = readonly [name: string, find: string, replace: string];
 

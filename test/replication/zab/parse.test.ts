@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseMessage, type ZabMessage } from '../../../src/entries/zab.js';
-import { message as raftMessage } from '../raft/any-message.js';
+import { parseMessage, type ZabMessage } from '../../../src/entries/zab.ts';
+import { message as raftMessage } from '../raft/any-message.ts';
 
 const examples: readonly ZabMessage[] = [
   { type: 'notification', round: 3, state: 'looking', leader: 'a', epoch: 2, index: 7 },

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seedsFor } from '../../support/budget.js';
-import { Ensemble, FIVE, Server } from './script.js';
+import { seedsFor } from '../../support/budget.ts';
+import { Ensemble, FIVE, Server } from './script.ts';
 
 const THREE = ['a', 'b', 'c'];
 const seeds = seedsFor(2, 20);

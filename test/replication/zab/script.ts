@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../src/entries/core.js';
+import type { NodeId } from '../../../src/entries/core.ts';
 import {
   create,
   initialState,
@@ -7,10 +7,10 @@ import {
   type ZabOptions,
   type ZabState,
   type Zxid,
-} from '../../../src/entries/zab.js';
-import { voterIdsIn } from '../../../src/replication/consensus/leader-log/configuration.js';
-import { lastTerm } from '../../../src/replication/consensus/leader-log/log.js';
-import { ScriptedGroup, ScriptedServer, type InitialServerState, type StepResult } from '../raft/script.js';
+} from '../../../src/entries/zab.ts';
+import { voterIdsIn } from '../../../src/replication/consensus/leader-log/configuration.ts';
+import { lastTerm } from '../../../src/replication/consensus/leader-log/log.ts';
+import { ScriptedGroup, ScriptedServer, type InitialServerState, type StepResult } from '../raft/script.ts';
 
 /** The effects of one step of a Zab server. */
 export type ZabStepResult = StepResult<ElectionMessage>;

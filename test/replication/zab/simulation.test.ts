@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { FIRST_SEED } from '../../support/budget.js';
-import { runScenario } from '../raft/raft-simulation.js';
-import { zabRunOf } from './scenario.js';
+import { FIRST_SEED } from '../../support/budget.ts';
+import { runScenario } from '../raft/raft-simulation.ts';
+import { zabRunOf } from './scenario.ts';
 
 /** The first seed after those of the gate and the long run. */
 const seed = FIRST_SEED + 400;

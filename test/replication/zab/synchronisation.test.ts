@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { initialState, replay } from '../../../src/entries/zab.js';
-import { configurationOf, entries, type Message } from '../raft/script.js';
-import { Ensemble, Server, type ZabStepResult } from './script.js';
+import { initialState, replay } from '../../../src/entries/zab.ts';
+import { configurationOf, entries, type Message } from '../raft/script.ts';
+import { Ensemble, Server, type ZabStepResult } from './script.ts';
 
 /**
  * Elects `a` for epoch 3, with the history 1:1 1:2 2:1 2:2, while `b` is partitioned. Then reconnects `b` and returns

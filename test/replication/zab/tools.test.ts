@@ -1,9 +1,9 @@
 import { expect, expectTypeOf, it, vi } from 'vitest';
-import { logEvents, Metrics, raftMetrics, type Collector, type MemberReading } from '../../../src/entries/metrics.js';
-import type { AsyncPrimaryBackupNode, PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
-import type { RaftNode } from '../../../src/entries/raft.js';
-import { ZabNode, type ZabNodeOptions } from '../../../src/entries/zab.js';
-import { startLogCluster, write } from '../log/log-cluster.js';
+import { logEvents, Metrics, raftMetrics, type Collector, type MemberReading } from '../../../src/entries/metrics.ts';
+import type { AsyncPrimaryBackupNode, PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
+import type { RaftNode } from '../../../src/entries/raft.ts';
+import { ZabNode, type ZabNodeOptions } from '../../../src/entries/zab.ts';
+import { startLogCluster, write } from '../log/log-cluster.ts';
 
 const start = () => startLogCluster((options: ZabNodeOptions<string>) => ZabNode.open(options), {});
 

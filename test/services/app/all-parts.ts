@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { App } from '../../../src/entries/app.js';
-import { Mutex } from '../../../src/entries/coordination.js';
-import { saga } from '../../../src/entries/transaction.js';
+import type { App } from '../../../src/entries/app.ts';
+import { Mutex } from '../../../src/entries/coordination.ts';
+import { saga } from '../../../src/entries/transaction.ts';
 
 export const doubling = saga('doubling', async (step, count: number) => {
   const added = Number(await step.event('more', { timeoutMs: 60_000 }));

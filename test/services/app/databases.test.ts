@@ -1,6 +1,6 @@
 import pg from 'pg';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { drivers } from '../../../src/services/app/node/databases.js';
+import { drivers } from '../../../src/services/app/node/databases.ts';
 
 it('a PostgreSQL pool whose search path a pooler rejects is closed when it is replaced', async () => {
   onTestFinished(() => void vi.restoreAllMocks());

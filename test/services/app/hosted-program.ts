@@ -1,3 +1,3 @@
 /** The entry point that the hosted database tests bundle. */
-export { openApp } from '../../../src/entries/app.js';
-export { openDatabase } from '../../../src/tools/cli/transactions/load.js';
+export { openApp } from '../../../src/entries/app.ts';
+export { openDatabase } from '../../../src/tools/cli/transactions/load.ts';

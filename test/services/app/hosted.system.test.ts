@@ -1,22 +1,22 @@
 import { createRequire } from 'node:module';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { openApp } from '../../../src/entries/app.js';
-import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
-import { openWithPool } from '../../../src/services/engine-client/postgres.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startMariadb } from '../../support/servers/mariadb.js';
+import { openApp } from '../../../src/entries/app.ts';
+import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
+import { openWithPool } from '../../../src/services/engine-client/postgres.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startMariadb } from '../../support/servers/mariadb.ts';
 import {
   administer,
   postgresUrl,
   startPgbouncer,
   startPostgres,
   type PostgresServer,
-} from '../../support/servers/postgres.js';
-import { writeTlsFiles } from '../../support/servers/tls-files.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { quorate } from '../../tools/cli/in-process.js';
-import type * as Program from './hosted-program.js';
+} from '../../support/servers/postgres.ts';
+import { writeTlsFiles } from '../../support/servers/tls-files.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { quorate } from '../../tools/cli/in-process.ts';
+import type * as Program from './hosted-program.ts';
 
 let files: Awaited<ReturnType<typeof writeTlsFiles>>;
 let program: typeof Program;

@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { Database } from '../../../src/io/sql/database.js';
+import { Database } from '../../../src/io/sql/database.ts';
 import {
   findSchema,
   parseTableNaming,
   prepareLayout,
   type TableNaming,
-} from '../../../src/services/app/node/layout.js';
+} from '../../../src/services/app/node/layout.ts';
 
 /** Schemas in the order of the search path. Each has a list of app parts, and of the flags that `setUp` reads. */
 type Catalog = Record<string, string>;

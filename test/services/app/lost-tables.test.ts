@@ -1,7 +1,7 @@
 import Sqlite from 'libsql';
 import { expect, it } from 'vitest';
-import { openApp } from '../../../src/entries/app.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
+import { openApp } from '../../../src/entries/app.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
 
 it.each(['jobs_jobs', 'stream_records', 'transactions', 'store_head'])(
   'an app warns its log once when the table quorate_%s was dropped',

@@ -1,15 +1,15 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { openApp, type AppOptions } from '../../../src/entries/app.js';
-import { counter, defineState } from '../../../src/entries/state.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { partsOf } from '../../../src/services/app/create-app.js';
-import { requireProtection } from '../../../src/services/app/node/cluster.js';
-import { readAppUrl } from '../../../src/services/app/node/location.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { doubling, expectSharedParts, expectSharedSagas, RULE, SAGA_OPTIONS } from './all-parts.js';
+import { openApp, type AppOptions } from '../../../src/entries/app.ts';
+import { counter, defineState } from '../../../src/entries/state.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { partsOf } from '../../../src/services/app/create-app.ts';
+import { requireProtection } from '../../../src/services/app/node/cluster.ts';
+import { readAppUrl } from '../../../src/services/app/node/location.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { doubling, expectSharedParts, expectSharedSagas, RULE, SAGA_OPTIONS } from './all-parts.ts';
 
 const state = defineState({ stock: counter() }, { restock: ({ stock }, count: number) => stock.add(count) });
 const SECRET = 'sixteen-bytes-or-more';

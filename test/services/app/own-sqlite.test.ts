@@ -2,11 +2,11 @@ import { copyFileSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { openApp } from '../../../src/entries/app.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { expectJoinsUserTransactions } from './user-transactions.js';
+import { openApp } from '../../../src/entries/app.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { expectJoinsUserTransactions } from './user-transactions.ts';
 
 describe("an app on the user's SQLite handle", () => {
   it("joins the user's transactions, and leaves the handle open", async () => {

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { PoolSockets } from '../../../src/services/app/node/pool-sockets.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { PoolSockets } from '../../../src/services/app/node/pool-sockets.ts';
 
 function open() {
   const [clock, socket] = [new VirtualClock(), Object.assign(new PassThrough(), { bytesRead: 0 })];

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { openApp } from '../../../src/entries/app.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
+import { openApp } from '../../../src/entries/app.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
 
 it('ready() points out the missing `id` option when a client finds no member', async () => {
   const [port] = await freePorts(1);

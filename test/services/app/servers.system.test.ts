@@ -1,20 +1,20 @@
 import { build } from 'esbuild';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { openApp } from '../../../src/entries/app.js';
-import { Mutex } from '../../../src/entries/coordination.js';
-import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
-import { sqlStore } from '../../../src/entries/coordination/sql.js';
-import { postgresDatabase } from '../../../src/entries/sql.js';
-import { missingPackageError } from '../../../src/base/core/optional-package.js';
-import { drivers } from '../../../src/services/app/node/databases.js';
-import { isThorough } from '../../support/budget.js';
-import { Relay } from '../../support/relay.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startMariadb } from '../../support/servers/mariadb.js';
-import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../support/servers/postgres.js';
-import { startRedis, startRedisCluster } from '../../support/servers/redis.js';
-import { expectSharedParts, expectSharedSagas, SAGA_OPTIONS } from './all-parts.js';
+import { openApp } from '../../../src/entries/app.ts';
+import { Mutex } from '../../../src/entries/coordination.ts';
+import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
+import { sqlStore } from '../../../src/entries/coordination/sql.ts';
+import { postgresDatabase } from '../../../src/entries/sql.ts';
+import { missingPackageError } from '../../../src/base/core/optional-package.ts';
+import { drivers } from '../../../src/services/app/node/databases.ts';
+import { isThorough } from '../../support/budget.ts';
+import { Relay } from '../../support/relay.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startMariadb } from '../../support/servers/mariadb.ts';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../support/servers/postgres.ts';
+import { startRedis, startRedisCluster } from '../../support/servers/redis.ts';
+import { expectSharedParts, expectSharedSagas, SAGA_OPTIONS } from './all-parts.ts';
 
 /** Opens two apps concurrently, so that they race to create the tables, and checks that they share all parts. */
 async function expectAllParts(url: string): Promise<void> {

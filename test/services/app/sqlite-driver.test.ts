@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { expect, it, vi } from 'vitest';
-import { openApp } from '../../../src/entries/app.js';
-import { drivers } from '../../../src/services/app/node/databases.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
+import { openApp } from '../../../src/entries/app.ts';
+import { drivers } from '../../../src/services/app/node/databases.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 
 it('an app prefers an already loaded SQLite driver, so that file locks are shared', () => {
   expect(Object.keys(drivers['sqlite:']!)).toEqual(['libsql', 'node:sqlite', 'better-sqlite3']);

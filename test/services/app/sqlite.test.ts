@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { Database } from '../../../src/io/sql/database.js';
-import { betweenUserStatements } from '../../../src/io/sql/sqlite-turns.js';
-import { sqliteDrivers } from '../../../src/services/app/node/sqlite.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { Database } from '../../../src/io/sql/database.ts';
+import { betweenUserStatements } from '../../../src/io/sql/sqlite-turns.ts';
+import { sqliteDrivers } from '../../../src/services/app/node/sqlite.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 let folder: string;
 let file: string;

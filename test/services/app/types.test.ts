@@ -1,6 +1,6 @@
 import { expectTypeOf, it } from 'vitest';
-import { openApp, type App, type RunningApp, type AppOptions } from '../../../src/entries/app.js';
-import { counter, defineState } from '../../../src/entries/state.js';
+import { openApp, type App, type RunningApp, type AppOptions } from '../../../src/entries/app.ts';
+import { counter, defineState } from '../../../src/entries/state.ts';
 
 const state = defineState({ n: counter() }, { add: ({ n }, by: number) => n.add(by) }, {});
 type Untyped = ReturnType<typeof JSON.parse>;

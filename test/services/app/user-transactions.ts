@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { App } from '../../../src/entries/app.js';
-import type { Query } from '../../../src/entries/sql.js';
-import { BranchFence, inDatabase, saga } from '../../../src/entries/transaction.js';
+import type { App } from '../../../src/entries/app.ts';
+import type { Query } from '../../../src/entries/sql.ts';
+import { BranchFence, inDatabase, saga } from '../../../src/entries/transaction.ts';
 
 /** Asserts that a job, a consumer and a saga step each commit atomically with a user's row, through `app.database`. */
 export async function expectJoinsUserTransactions(app: App): Promise<void> {

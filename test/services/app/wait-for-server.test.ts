@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.js';
-import { waitForServer } from '../../../src/services/app/node/wait-for-server.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { QuorateError } from '../../../src/base/core/errors.ts';
+import { waitForServer } from '../../../src/services/app/node/wait-for-server.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 const unavailable = (message: string, code?: string) =>
   new QuorateError('database-unavailable', 'no connection', { cause: Object.assign(new Error(message), { code }) });

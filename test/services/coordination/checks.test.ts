@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { checkUrl } from '../../../src/io/client/url.js';
-import { checkName, checkUser } from '../../../src/services/coordination/checks.js';
-import { checkHttpOptions } from '../../../src/services/coordination/requests/settings.js';
+import { checkUrl } from '../../../src/io/client/url.ts';
+import { checkName, checkUser } from '../../../src/services/coordination/checks.ts';
+import { checkHttpOptions } from '../../../src/services/coordination/requests/settings.ts';
 
 describe('an engine URL', () => {
   it.each(['sec/ret', 'sec?ret', 'se:c/ret'])(

@@ -1,7 +1,7 @@
 import { it } from 'vitest';
-import { type StorePlace } from '../../../src/entries/testing.js';
-import { runCases } from '../../tools/testing/conformance/run-cases.js';
-import { allStoreCases } from './store-cases.js';
+import { type StorePlace } from '../../../src/entries/testing.ts';
+import { runCases } from '../../tools/testing/conformance/run-cases.ts';
+import { allStoreCases } from './store-cases.ts';
 
 /** Matches cases that wait in real time or make many requests. Only the system tests run them. */
 const SLOW = /an owner that|the engine has ended|no increment|seen everywhere/;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe } from 'vitest';
-import { connectConsul } from '../../../src/entries/coordination/consul.js';
-import { FakeConsul } from '../../support/servers/fake-consul.js';
-import { runQuickCases } from './conformance-fixtures.js';
+import { connectConsul } from '../../../src/entries/coordination/consul.ts';
+import { FakeConsul } from '../../support/servers/fake-consul.ts';
+import { runQuickCases } from './conformance-fixtures.ts';
 
 describe('the Consul store, on a fake server', () => {
   const consul = new FakeConsul();

@@ -1,16 +1,16 @@
 import Sqlite from 'libsql';
 import { describe } from 'vitest';
-import { createStore } from '../../../src/entries/coordination.js';
-import { sqlStore } from '../../../src/entries/coordination/sql.js';
-import { systemClock } from '../../../src/entries/core.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { FakeNatsBuckets } from '../../support/servers/fake-nats-buckets.js';
-import { FakeZooKeeper } from '../../support/servers/fake-zookeeper.js';
-import { embeddedFixture } from './embedded/store-fixture.js';
-import { onFakeNats, onFakeZooKeeper } from './on-mocks.js';
-import { clientOf } from './owners.js';
-import { runQuickCases } from './conformance-fixtures.js';
+import { createStore } from '../../../src/entries/coordination.ts';
+import { sqlStore } from '../../../src/entries/coordination/sql.ts';
+import { systemClock } from '../../../src/entries/core.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { FakeNatsBuckets } from '../../support/servers/fake-nats-buckets.ts';
+import { FakeZooKeeper } from '../../support/servers/fake-zookeeper.ts';
+import { embeddedFixture } from './embedded/store-fixture.ts';
+import { onFakeNats, onFakeZooKeeper } from './on-mocks.ts';
+import { clientOf } from './owners.ts';
+import { runQuickCases } from './conformance-fixtures.ts';
 
 describe('the memory store', () => {
   runQuickCases(() => {

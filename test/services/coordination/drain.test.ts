@@ -1,7 +1,7 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { hasSlowAsyncStorage } from '../../../src/base/core/system.js';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
+import { hasSlowAsyncStorage } from '../../../src/base/core/system.ts';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
 import {
   Barrier,
   Election,
@@ -10,13 +10,13 @@ import {
   Semaphore,
   Settings,
   Tasks,
-} from '../../../src/entries/coordination.js';
-import { openSchedule } from '../../../src/entries/jobs.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { createStore, engineOf } from '../../../src/services/coordination/create-store.js';
-import { needsDrain } from '../../../src/services/coordination/drain.js';
-import { CountingClock } from '../../io/driver/counting-clock.js';
-import { World } from '../shards/world.js';
+} from '../../../src/entries/coordination.ts';
+import { openSchedule } from '../../../src/entries/jobs.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { createStore, engineOf } from '../../../src/services/coordination/create-store.ts';
+import { needsDrain } from '../../../src/services/coordination/drain.ts';
+import { CountingClock } from '../../io/driver/counting-clock.ts';
+import { World } from '../shards/world.ts';
 
 type Store = ReturnType<typeof memoryStore>;
 

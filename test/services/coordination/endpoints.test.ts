@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred, unlessAborted } from '../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Endpoints } from '../../../src/services/coordination/requests/endpoints.js';
+import { deferred, unlessAborted } from '../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Endpoints } from '../../../src/services/coordination/requests/endpoints.ts';
 
 const { signal } = new AbortController();
 const unavailable = new QuorateError('unavailable', 'no route', { outcome: 'unknown' });

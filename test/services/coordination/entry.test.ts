@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { memoryStore } from '../../../src/entries/coordination.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
 
 it("an entry's bytes are unaffected when the writer or a reader mutates its buffer", async () => {
   const store = memoryStore();

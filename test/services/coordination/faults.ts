@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
-import { Mutex, type CoordinationStore, type WatchEvent } from '../../../src/entries/coordination.js';
-import type { Clock } from '../../../src/entries/core.js';
-import { expectExit } from '../../io/transport/expect-exit.js';
-import { Relay } from '../../support/relay.js';
-import { until } from '../../support/until.js';
+import { Mutex, type CoordinationStore, type WatchEvent } from '../../../src/entries/coordination.ts';
+import type { Clock } from '../../../src/entries/core.ts';
+import { expectExit } from '../../io/transport/expect-exit.ts';
+import { Relay } from '../../support/relay.ts';
+import { until } from '../../support/until.ts';
 
 /** How {@link testFaults} connects. */
 export interface FaultSetup {

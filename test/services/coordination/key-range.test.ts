@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { rangeOf } from '../../../src/services/coordination/key-range.js';
+import { rangeOf } from '../../../src/services/coordination/key-range.ts';
 
 it.each([
   ['a/', 'a0'],

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { Mutex, Settings, unavailableError } from '../../../src/entries/coordination.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { openAndStartStore, startStore } from '../../../src/services/coordination/server.js';
+import { Mutex, Settings, unavailableError } from '../../../src/entries/coordination.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { openAndStartStore, startStore } from '../../../src/services/coordination/server.ts';
 
 const options = { lazyConnect: true, onError() {} };
 const cacheOf = (value: unknown) => ({

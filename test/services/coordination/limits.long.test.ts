@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { storeState } from '../../../src/services/coordination/embedded/state.js';
-import { LocalLockQueue } from '../../../src/services/coordination/recipes/local-queue.js';
-import { MAX_WAITERS } from '../../../src/services/coordination/recipes/wait-queue.js';
-import { PositionAllocator } from '../../../src/services/coordination/recipes/tasks/positions.js';
-import { StateLog } from '../../replication/state/state-log.js';
-import { Owners } from './owners.js';
+import { storeState } from '../../../src/services/coordination/embedded/state.ts';
+import { LocalLockQueue } from '../../../src/services/coordination/recipes/local-queue.ts';
+import { MAX_WAITERS } from '../../../src/services/coordination/recipes/wait-queue.ts';
+import { PositionAllocator } from '../../../src/services/coordination/recipes/tasks/positions.ts';
+import { StateLog } from '../../replication/state/state-log.ts';
+import { Owners } from './owners.ts';
 
 it('`LocalLockQueue` rejects waiters beyond `MAX_WAITERS`', async () => {
   const line = LocalLockQueue.of(new Owners().open(), 'job');

@@ -1,11 +1,11 @@
 import { describe } from 'vitest';
-import { systemClock } from '../../../src/entries/core.js';
-import { type StorePlace } from '../../../src/entries/testing.js';
-import { createStore } from '../../../src/services/coordination/create-store.js';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { runCases } from '../../tools/testing/conformance/run-cases.js';
-import { clientOf } from './owners.js';
-import { allStoreCases } from './store-cases.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import { type StorePlace } from '../../../src/entries/testing.ts';
+import { createStore } from '../../../src/services/coordination/create-store.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { runCases } from '../../tools/testing/conformance/run-cases.ts';
+import { clientOf } from './owners.ts';
+import { allStoreCases } from './store-cases.ts';
 
 describe('the memory store', () => {
   const place = (): StorePlace => {

@@ -5,9 +5,9 @@ import {
   ReadWriteLock,
   Semaphore,
   type CoordinationStore,
-} from '../../../src/entries/coordination.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { FinalError } from '../../../src/entries/transaction.js';
+} from '../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { FinalError } from '../../../src/entries/transaction.ts';
 
 const LOCKS = {
   Mutex: (store: CoordinationStore) => new Mutex(store, 'm'),

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 const mutex = 'test/services/coordination/recipes/mutex.test.ts';
 const handOver = 'test/services/coordination/recipes/hand-over.test.ts';

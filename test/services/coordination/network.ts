@@ -1,4 +1,4 @@
-import type { Fetch } from '../../../src/entries/coordination/etcd.js';
+import type { Fetch } from '../../../src/entries/coordination/etcd.ts';
 
 /** Creates the error that Node.js `fetch` throws when a connection is refused. */
 export function connectionRefused(): TypeError {

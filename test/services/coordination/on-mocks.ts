@@ -1,12 +1,12 @@
 import { headers } from '@nats-io/transport-node';
-import type { CoordinationStore } from '../../../src/entries/coordination.js';
-import { NatsLink } from '../../../src/services/coordination/nats/connection.js';
-import { NatsEngine, type NatsEngineOptions } from '../../../src/services/coordination/nats/engine.js';
-import { startStore } from '../../../src/services/coordination/server.js';
-import { ZooKeeperEngine, type ZooKeeperEngineOptions } from '../../../src/services/coordination/zookeeper/engine.js';
-import { ZnodePaths } from '../../../src/services/coordination/zookeeper/paths.js';
-import type { FakeNatsBuckets } from '../../support/servers/fake-nats-buckets.js';
-import type { FakeZooKeeper } from '../../support/servers/fake-zookeeper.js';
+import type { CoordinationStore } from '../../../src/entries/coordination.ts';
+import { NatsLink } from '../../../src/services/coordination/nats/connection.ts';
+import { NatsEngine, type NatsEngineOptions } from '../../../src/services/coordination/nats/engine.ts';
+import { startStore } from '../../../src/services/coordination/server.ts';
+import { ZooKeeperEngine, type ZooKeeperEngineOptions } from '../../../src/services/coordination/zookeeper/engine.ts';
+import { ZnodePaths } from '../../../src/services/coordination/zookeeper/paths.ts';
+import type { FakeNatsBuckets } from '../../support/servers/fake-nats-buckets.ts';
+import type { FakeZooKeeper } from '../../support/servers/fake-zookeeper.ts';
 
 /** These tests cause failures on purpose. */
 const ignore = (): void => {};

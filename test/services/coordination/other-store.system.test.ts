@@ -1,11 +1,11 @@
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
-import { sqlStore } from '../../../src/entries/coordination/sql.js';
-import { postgresDatabase } from '../../../src/entries/sql.js';
-import { sqlStreams } from '../../../src/entries/stream/sql.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { postgresUrl, startPostgres, type PostgresServer } from '../../support/servers/postgres.js';
+import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
+import { sqlStore } from '../../../src/entries/coordination/sql.ts';
+import { postgresDatabase } from '../../../src/entries/sql.ts';
+import { sqlStreams } from '../../../src/entries/stream/sql.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { postgresUrl, startPostgres, type PostgresServer } from '../../support/servers/postgres.ts';
 
 describe.runIf(isInstalled('postgres'))('two kinds of store in one database', () => {
   let server: PostgresServer;

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
-import { sqlStore } from '../../../src/entries/coordination/sql.js';
-import { createAndWarnOfOtherStore } from '../../../src/services/coordination/other-store.js';
-import { mockDatabase } from '../../io/sql/mock-database.js';
+import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
+import { sqlStore } from '../../../src/entries/coordination/sql.ts';
+import { createAndWarnOfOtherStore } from '../../../src/services/coordination/other-store.ts';
+import { mockDatabase } from '../../io/sql/mock-database.ts';
 
 const ROW = { encoding: 'UTF8', format: 1, incarnation: '1', revision: '5' };
 

@@ -7,7 +7,7 @@ import {
   Semaphore,
   type CoordinationStore,
   type LockOptions,
-} from '../../../src/entries/coordination.js';
+} from '../../../src/entries/coordination.ts';
 
 export type Wait = (store: CoordinationStore, options?: LockOptions) => Promise<unknown>;
 

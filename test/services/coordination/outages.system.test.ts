@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Mutex, Registry } from '../../../src/entries/coordination.js';
-import { budget } from '../../support/budget.js';
-import { StoreCluster } from './embedded/store-cluster.js';
-import { shortTtl, waits } from './outages-fixtures.js';
+import { Mutex, Registry } from '../../../src/entries/coordination.ts';
+import { budget } from '../../support/budget.ts';
+import { StoreCluster } from './embedded/store-cluster.ts';
+import { shortTtl, waits } from './outages-fixtures.ts';
 
 describe('a wait that starts during a store outage', () => {
   it('fails if the embedded store has never responded, since its address may be wrong', async () => {

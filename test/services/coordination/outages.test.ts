@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Mutex, Semaphore } from '../../../src/entries/coordination.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { readAnswer } from '../../../src/services/coordination/etcd/responses.js';
-import { Owners } from './owners.js';
-import { shortTtl, type Wait, waits } from './outages-fixtures.js';
+import { Mutex, Semaphore } from '../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { readAnswer } from '../../../src/services/coordination/etcd/responses.ts';
+import { Owners } from './owners.ts';
+import { shortTtl, type Wait, waits } from './outages-fixtures.ts';
 
 const tries = Object.entries<Wait>({
   tryLock: (store) => new Mutex(store, 'a', shortTtl).tryLock(),

@@ -3,12 +3,12 @@ import {
   type CoordinationStore,
   type StoreEngine,
   type StoreOptions,
-} from '../../../src/entries/coordination.js';
-import type { Clock } from '../../../src/entries/core.js';
-import { createStore } from '../../../src/services/coordination/create-store.js';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { SimulatedProcess } from './simulated-process.js';
+} from '../../../src/entries/coordination.ts';
+import type { Clock } from '../../../src/entries/core.ts';
+import { createStore } from '../../../src/services/coordination/create-store.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { SimulatedProcess } from './simulated-process.ts';
 
 /** Simulates processes that share an in-memory store and a virtual clock. */
 export class Owners extends VirtualTime {

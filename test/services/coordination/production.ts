@@ -1,5 +1,5 @@
-import { productionCases, type ConformanceCase, type ProductionSetup } from '../../../src/entries/testing.js';
-import { budget, isThorough } from '../../support/budget.js';
+import { productionCases, type ConformanceCase, type ProductionSetup } from '../../../src/entries/testing.ts';
+import { budget, isThorough } from '../../support/budget.ts';
 
 const isFullLoad = process.env['TEST_LOAD'] === 'full';
 

@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { runCommand } from '../../../src/tools/cli/run.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
+import { runCommand } from '../../../src/tools/cli/run.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 
 /**
  * Writes the key `greeting` through the CLI.

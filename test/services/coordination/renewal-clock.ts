@@ -1,6 +1,6 @@
-import type { Grant } from '../../../src/entries/coordination.js';
-import { systemClock, type Clock } from '../../../src/entries/core.js';
-import { until } from '../../support/until.js';
+import type { Grant } from '../../../src/entries/coordination.ts';
+import { systemClock, type Clock } from '../../../src/entries/core.ts';
+import { until } from '../../support/until.ts';
 
 const TTL_MS = 600_000;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { unlessAborted } from '../../../src/base/waiting/index.js';
+import { unlessAborted } from '../../../src/base/waiting/index.ts';
 import {
   createStore,
   Election,
@@ -10,10 +10,10 @@ import {
   Tasks,
   type CoordinationStore,
   type StoreOptions,
-} from '../../../src/entries/coordination.js';
-import { QuorateError, type ReportOptions } from '../../../src/entries/core.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { Owners } from './owners.js';
+} from '../../../src/entries/coordination.ts';
+import { QuorateError, type ReportOptions } from '../../../src/entries/core.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { Owners } from './owners.ts';
 
 /** Creates an `onError` callback that records error codes. */
 function errorRecorder(): { readonly codes: string[]; readonly onError: (error: unknown) => void } {

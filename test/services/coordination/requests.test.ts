@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { connectConsul } from '../../../src/entries/coordination/consul.js';
-import { connectEtcd, type Fetch } from '../../../src/entries/coordination/etcd.js';
-import { connectPostgres, type PostgresRow } from '../../../src/entries/coordination/postgres.js';
-import { readAnswerText, readLines } from '../../../src/services/coordination/requests/fetch.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { connectConsul } from '../../../src/entries/coordination/consul.ts';
+import { connectEtcd, type Fetch } from '../../../src/entries/coordination/etcd.ts';
+import { connectPostgres, type PostgresRow } from '../../../src/entries/coordination/postgres.ts';
+import { readAnswerText, readLines } from '../../../src/services/coordination/requests/fetch.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 const failure = (code: string): Error =>
   new TypeError('fetch failed', { cause: Object.assign(new Error(code), { code }) });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { RevisionPoller } from '../../../src/services/coordination/revision-poller.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { RevisionPoller } from '../../../src/services/coordination/revision-poller.ts';
 
 describe('RevisionPoller', () => {
   const start = (readRevision: () => Promise<bigint>) => {

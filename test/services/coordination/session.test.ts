@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { unavailableError } from '../../../src/entries/coordination.js';
-import { busyClock } from '../../support/busy-clock.js';
-import { EngineCalls } from '../../../src/io/client/engine-calls.js';
-import { Owners } from './owners.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { renewEarly } from '../../../src/services/coordination/session.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { unavailableError } from '../../../src/entries/coordination.ts';
+import { busyClock } from '../../support/busy-clock.ts';
+import { EngineCalls } from '../../../src/io/client/engine-calls.ts';
+import { Owners } from './owners.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { renewEarly } from '../../../src/services/coordination/session.ts';
 
 describe('a session', () => {
   it('counts its TTL from when a renewal was sent, not from when the response arrived', async () => {

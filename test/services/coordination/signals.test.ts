@@ -7,8 +7,8 @@ import {
   Registry,
   Tasks,
   type CoordinationStore,
-} from '../../../src/entries/coordination.js';
-import { Owners } from './owners.js';
+} from '../../../src/entries/coordination.ts';
+import { Owners } from './owners.ts';
 
 type Use = (store: CoordinationStore, signal: AbortSignal) => Promise<unknown>;
 

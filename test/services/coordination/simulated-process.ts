@@ -1,5 +1,5 @@
-import type { Cancel, Clock } from '../../../src/entries/core.js';
-import type { VirtualClock } from '../../../src/entries/testing.js';
+import type { Cancel, Clock } from '../../../src/entries/core.ts';
+import type { VirtualClock } from '../../../src/entries/testing.ts';
 
 /** A process in a simulated world: it can be paused, cut off from the network, and its clock can be wrong. */
 export class SimulatedProcess implements Clock {

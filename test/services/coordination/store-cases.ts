@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import type { CoordinationStore } from '../../../src/entries/coordination.js';
-import { storeCases, type ConformanceCase, type StoreSetup } from '../../../src/entries/testing.js';
-import { countKeys } from '../../../src/services/coordination/create-store.js';
-import { StoreFixture } from '../../../src/tools/testing/conformance/store-fixture.js';
+import type { CoordinationStore } from '../../../src/entries/coordination.ts';
+import { storeCases, type ConformanceCase, type StoreSetup } from '../../../src/entries/testing.ts';
+import { countKeys } from '../../../src/services/coordination/create-store.ts';
+import { StoreFixture } from '../../../src/tools/testing/conformance/store-fixture.ts';
 
 const LONG_TTL = { ttlMs: 60_000 };
 

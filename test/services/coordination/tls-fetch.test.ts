@@ -3,11 +3,11 @@ import type { RequestListener, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { connectConsul } from '../../../src/entries/coordination/consul.js';
-import { connectEtcd } from '../../../src/entries/coordination/etcd.js';
-import { readLines } from '../../../src/services/coordination/requests/fetch.js';
-import { createTlsFetch } from '../../../src/services/coordination/requests/tls-fetch.js';
-import { Authority } from '../../io/transport/certificates.js';
+import { connectConsul } from '../../../src/entries/coordination/consul.ts';
+import { connectEtcd } from '../../../src/entries/coordination/etcd.ts';
+import { readLines } from '../../../src/services/coordination/requests/fetch.ts';
+import { createTlsFetch } from '../../../src/services/coordination/requests/tls-fetch.ts';
+import { Authority } from '../../io/transport/certificates.ts';
 
 const authority = await Authority.create('engines');
 const tls = { ...(await authority.identity('client')), servername: 'engine' };

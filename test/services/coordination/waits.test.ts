@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Barrier, lockAll, Mutex, Semaphore, type CoordinationStore } from '../../../src/entries/coordination.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { Owners } from './owners.js';
-import { retryWatch, withLockOptions } from '../../../src/services/coordination/waits.js';
+import { Barrier, lockAll, Mutex, Semaphore, type CoordinationStore } from '../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { Owners } from './owners.ts';
+import { retryWatch, withLockOptions } from '../../../src/services/coordination/waits.ts';
 
 /** Opens a store whose reads and writes fail after `cut`. */
 function openDisconnectable(owners: Owners): { readonly store: CoordinationStore; readonly cut: () => void } {

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred, onAbort } from '../../../src/base/waiting/index.js';
-import { createStore, unavailableError, type WatchEvent } from '../../../src/entries/coordination.js';
-import { OwnWrites } from '../../../src/services/coordination/own-writes.js';
-import { WatchRecorder } from '../../../src/tools/testing/conformance/store-fixture.js';
-import { Owners } from './owners.js';
+import { deferred, onAbort } from '../../../src/base/waiting/index.ts';
+import { createStore, unavailableError, type WatchEvent } from '../../../src/entries/coordination.ts';
+import { OwnWrites } from '../../../src/services/coordination/own-writes.ts';
+import { WatchRecorder } from '../../../src/tools/testing/conformance/store-fixture.ts';
+import { Owners } from './owners.ts';
 
 function formatEvent(event: WatchEvent): string {
   if (event.type === 'put') return `put ${event.entry.key} ${event.entry.revision}`;

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { closeOnSignals } from '../../../src/services/engine-client/node/close-on-signals.js';
+import { closeOnSignals } from '../../../src/services/engine-client/node/close-on-signals.ts';
 
 it('`closeOnSignals` installs signal handlers only with `stopOnSignals`, and removes them on close', async () => {
   const before = process.listenerCount('SIGTERM');

@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { UnconfirmedError } from '../../../src/io/client/errors.js';
-import { ATTEMPT_MS, flushDeadlines, Link } from '../../../src/services/engine-client/link.js';
-import { drive } from '../jobs/drive.js';
-import { unavailable, never } from '../jobs/world.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { UnconfirmedError } from '../../../src/io/client/errors.ts';
+import { ATTEMPT_MS, flushDeadlines, Link } from '../../../src/services/engine-client/link.ts';
+import { drive } from '../jobs/drive.ts';
+import { unavailable, never } from '../jobs/world.ts';
 
 function open() {
   const clock = new VirtualClock();

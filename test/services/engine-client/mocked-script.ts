@@ -1,6 +1,6 @@
 import { onTestFinished, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { checkScriptOptions, ScriptClient } from '../../../src/io/redis/script-client.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { checkScriptOptions, ScriptClient } from '../../../src/io/redis/script-client.ts';
 
 /** Mocks the Redis script calls for the current test. */
 export function mockScript() {

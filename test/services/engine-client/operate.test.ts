@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { countInBatches } from '../../../src/services/engine-client/operate.js';
-import { range } from '../jobs/world.js';
+import { countInBatches } from '../../../src/services/engine-client/operate.ts';
+import { range } from '../jobs/world.ts';
 
 it('`countInBatches` counts each name once, in order, across several batches', async () => {
   expect(

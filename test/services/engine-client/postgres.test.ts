@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { PostgresClient } from '../../../src/io/sql/postgres-client.js';
-import { borrowConnections } from '../../../src/io/sql/table-access.js';
-import { openConnections, openWithPool } from '../../../src/services/engine-client/postgres.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { PostgresClient } from '../../../src/io/sql/postgres-client.ts';
+import { borrowConnections } from '../../../src/io/sql/table-access.ts';
+import { openConnections, openWithPool } from '../../../src/services/engine-client/postgres.ts';
 
 it("an engine's own pool is closed if its tables cannot be created", async () => {
   const close = vi.spyOn(PostgresClient.prototype, 'close');

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { checkLabel, encode } from '../../../src/services/engine-client/strings.js';
+import { checkLabel, encode } from '../../../src/services/engine-client/strings.ts';
 
 it.each([
   ['a', 255],

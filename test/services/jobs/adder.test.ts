@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import type { JobEngine, NewJob } from '../../../src/entries/jobs.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Adder } from '../../../src/services/jobs/adder.js';
-import { JobsLink } from '../../../src/services/jobs/link.js';
-import { newJob, newJobs } from './embedded/job-builders.js';
-import { never } from './world.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import type { JobEngine, NewJob } from '../../../src/entries/jobs.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Adder } from '../../../src/services/jobs/adder.ts';
+import { JobsLink } from '../../../src/services/jobs/link.ts';
+import { newJob, newJobs } from './embedded/job-builders.ts';
+import { never } from './world.ts';
 
 /** Creates an `Adder` on a mock engine that has no existing jobs. */
 function open(add: JobEngine['add']) {

@@ -1,5 +1,5 @@
-import { type JobEngine } from '../../../src/entries/jobs.js';
-import { range } from './world.js';
+import { type JobEngine } from '../../../src/entries/jobs.ts';
+import { range } from './world.ts';
 
 export const MIB = 1024 ** 2;
 

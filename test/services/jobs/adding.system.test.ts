@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { Adder } from '../../../src/services/jobs/adder.js';
-import { JobsLink } from '../../../src/services/jobs/link.js';
-import { drive } from './drive.js';
-import { newJobs } from './embedded/job-builders.js';
-import { overlay } from './model-engine.js';
-import { range, World } from './world.js';
-import { manyJobs, MIB, recordingAdd } from './adding-fixtures.js';
+import { Adder } from '../../../src/services/jobs/adder.ts';
+import { JobsLink } from '../../../src/services/jobs/link.ts';
+import { drive } from './drive.ts';
+import { newJobs } from './embedded/job-builders.ts';
+import { overlay } from './model-engine.ts';
+import { range, World } from './world.ts';
+import { manyJobs, MIB, recordingAdd } from './adding-fixtures.ts';
 
 describe('add', () => {
   it('rejects with `overloaded` while 100,000 jobs are waiting to be sent', async () => {

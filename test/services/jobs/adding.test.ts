@@ -1,10 +1,10 @@
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { z } from 'zod';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { Jobs, type JobEngine, type JobOptions, type QueueOptions } from '../../../src/entries/jobs.js';
-import { unavailable, never, range, World } from './world.js';
-import { manyJobs, MIB, recordingAdd } from './adding-fixtures.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { Jobs, type JobEngine, type JobOptions, type QueueOptions } from '../../../src/entries/jobs.ts';
+import { unavailable, never, range, World } from './world.ts';
+import { manyJobs, MIB, recordingAdd } from './adding-fixtures.ts';
 
 describe('job inputs', () => {
   it("are validated by `add`, and handlers receive the schema's output", async () => {

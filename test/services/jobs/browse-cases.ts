@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import type { Jobs } from 'quorate/jobs';
-import type { InternalEngine } from '../../../src/services/jobs/engine-parts.js';
+import type { InternalEngine } from '../../../src/services/jobs/engine-parts.ts';
 
 const HOUR = 3_600_000;
 

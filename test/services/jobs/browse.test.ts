@@ -2,8 +2,8 @@ import { describe } from 'vitest';
 import { systemClock } from 'quorate/core';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { sqlJobs } from 'quorate/jobs/sql';
-import { browseCases } from './browse-cases.js';
-import { sqliteAt } from './sql/fixtures.js';
+import { browseCases } from './browse-cases.ts';
+import { sqliteAt } from './sql/fixtures.ts';
 
 describe('the embedded engine', () => browseCases(() => memoryJobs()));
 

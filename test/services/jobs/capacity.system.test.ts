@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { never, range, World } from './world.js';
+import { never, range, World } from './world.ts';
 
 const MIB = 1024 ** 2;
 

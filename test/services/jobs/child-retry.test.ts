@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { JobEngine, NewJob } from '../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { JobFixture } from '../../../src/tools/testing/conformance/job-fixture.js';
-import { sqliteAt } from './sql/fixtures.js';
+import type { JobEngine, NewJob } from '../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { sqlJobs } from '../../../src/entries/jobs/sql.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { JobFixture } from '../../../src/tools/testing/conformance/job-fixture.ts';
+import { sqliteAt } from './sql/fixtures.ts';
 
 describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   ['the embedded engine', (clock) => memoryJobs({ clock }).engine],

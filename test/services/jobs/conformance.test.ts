@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { JobEngine } from '../../../src/entries/jobs.js';
-import { jobEngineCases, VirtualClock } from '../../../src/entries/testing.js';
-import { failureOf, runCases } from '../../tools/testing/conformance/run-cases.js';
-import { drive } from './drive.js';
-import { ModelEngine, overlay } from './model-engine.js';
+import type { JobEngine } from '../../../src/entries/jobs.ts';
+import { jobEngineCases, VirtualClock } from '../../../src/entries/testing.ts';
+import { failureOf, runCases } from '../../tools/testing/conformance/run-cases.ts';
+import { drive } from './drive.ts';
+import { ModelEngine, overlay } from './model-engine.ts';
 
 type Flaw = (model: JobEngine) => Partial<JobEngine>;
 

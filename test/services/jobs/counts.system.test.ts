@@ -1,13 +1,13 @@
 import Sqlite from 'libsql';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Jobs } from '../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { connectRedisJobs } from '../../../src/entries/jobs/redis.js';
-import { sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startRedis } from '../../support/servers/redis.js';
-import { claimOf } from './embedded/job-builders.js';
+import type { Jobs } from '../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { connectRedisJobs } from '../../../src/entries/jobs/redis.ts';
+import { sqlJobs } from '../../../src/entries/jobs/sql.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startRedis } from '../../support/servers/redis.ts';
+import { claimOf } from './embedded/job-builders.ts';
 
 /** Adds a delayed job to a full key and to a key with a free slot, and returns the count of delayed jobs. */
 async function countDelayed(jobs: Jobs): Promise<number> {

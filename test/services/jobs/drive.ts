@@ -1,4 +1,4 @@
-import type { VirtualClock } from '../../../src/entries/testing.js';
+import type { VirtualClock } from '../../../src/entries/testing.ts';
 
 /** Advances `clock` in steps until `work` settles. */
 export async function drive<Value>(clock: VirtualClock, work: Promise<Value>, stepMs = 1): Promise<Value> {

@@ -1,16 +1,16 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Claim, JobEngine } from '../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import type { Claim, JobEngine } from '../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { sqlJobs } from '../../../src/entries/jobs/sql.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 import {
   idsOf,
   JobFixture,
   numberedIds,
   type ClaimedTestJob,
-} from '../../../src/tools/testing/conformance/job-fixture.js';
-import { ModelEngine } from './model-engine.js';
-import { sqliteAt } from './sql/fixtures.js';
+} from '../../../src/tools/testing/conformance/job-fixture.ts';
+import { ModelEngine } from './model-engine.ts';
+import { sqliteAt } from './sql/fixtures.ts';
 
 describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   ['the model', (clock) => new ModelEngine(clock)],

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { RetryLaterError, type QueueOptions } from 'quorate/jobs';
-import type { StoredJob } from '../../../src/services/jobs/engine.js';
-import { judgeFailures } from '../../../src/services/jobs/failing.js';
-import { problemsOf } from '../../../src/services/jobs/problems.js';
-import { openIncident } from '../../tools/inspect/incident.js';
+import type { StoredJob } from '../../../src/services/jobs/engine.ts';
+import { judgeFailures } from '../../../src/services/jobs/failing.ts';
+import { problemsOf } from '../../../src/services/jobs/problems.ts';
+import { openIncident } from '../../tools/inspect/incident.ts';
 
 /** A queue whose jobs fail as often as their input says. */
 async function openQueue(options: Pick<QueueOptions, 'backoffMs' | 'maxBackoffMs'> = {}) {

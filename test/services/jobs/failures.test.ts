@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { CANCELLED_OUTCOME, type JobEngine } from '../../../src/services/jobs/engine.js';
-import { FailureCounter } from '../../../src/services/jobs/failures.js';
+import { CANCELLED_OUTCOME, type JobEngine } from '../../../src/services/jobs/engine.ts';
+import { FailureCounter } from '../../../src/services/jobs/failures.ts';
 
 /** A counter on a list of dead jobs. The time at which a job finished is also its id and its cursor. */
 function setup() {

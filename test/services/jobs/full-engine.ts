@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Jobs, QueueOptions } from '../../../src/entries/jobs.js';
+import type { Jobs, QueueOptions } from '../../../src/entries/jobs.ts';
 
 /** The `keep` option of a queue with three done jobs, and how many of them a full engine must keep. */
 export const KEPT_WHEN_FULL: [NonNullable<QueueOptions['keep']>, number][] = [

@@ -1,6 +1,6 @@
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../src/entries/core.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
 import {
   Jobs,
   RetryLaterError,
@@ -8,13 +8,13 @@ import {
   type JobOptions,
   type JobState,
   type QueueOptions,
-} from '../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { retryDead } from '../../../src/services/jobs/operate.js';
-import { drive } from './drive.js';
-import { overlay } from './model-engine.js';
-import { range, World } from './world.js';
+} from '../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { retryDead } from '../../../src/services/jobs/operate.ts';
+import { drive } from './drive.ts';
+import { overlay } from './model-engine.ts';
+import { range, World } from './world.ts';
 
 const NOW = Date.UTC(2027, 6, 1);
 

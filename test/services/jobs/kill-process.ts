@@ -3,10 +3,10 @@
  * their events to one history file.
  */
 import { appendFileSync } from 'node:fs';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { systemClock } from '../../../src/entries/core.js';
-import type { KillSetup } from '../../e2e/process/replicas.js';
-import { openReplica, QUEUE, SLOT_MS } from './kill-setup.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { systemClock } from '../../../src/entries/core.ts';
+import type { KillSetup } from '../../e2e/process/replicas.ts';
+import { openReplica, QUEUE, SLOT_MS } from './kill-setup.ts';
 
 const [id, setup] = [process.argv[2]!, JSON.parse(process.argv[3]!) as KillSetup];
 const record = (...words: unknown[]): void => appendFileSync(setup.history, `${words.join(' ')}\n`);

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { createPool } from 'mysql2/promise';
-import type { Jobs } from '../../../src/entries/jobs.js';
-import { connectJobs, openJobs } from '../../../src/entries/jobs/node.js';
-import { connectRedisJobs } from '../../../src/entries/jobs/redis.js';
-import { connectPostgresJobs, sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { mysqlDatabase } from '../../../src/entries/sql.js';
-import type { KillSetup } from '../../e2e/process/replicas.js';
+import type { Jobs } from '../../../src/entries/jobs.ts';
+import { connectJobs, openJobs } from '../../../src/entries/jobs/node.ts';
+import { connectRedisJobs } from '../../../src/entries/jobs/redis.ts';
+import { connectPostgresJobs, sqlJobs } from '../../../src/entries/jobs/sql.ts';
+import { mysqlDatabase } from '../../../src/entries/sql.ts';
+import type { KillSetup } from '../../e2e/process/replicas.ts';
 
 export const SLOT_MS = 2000;
 export const QUEUE = {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { JobInfo, Queue } from '../../../src/entries/jobs.js';
-import { bundledForTests } from '../../e2e/process/bundle.js';
-import { installedEngines, FAULTS, startReplicas } from '../../e2e/process/replicas.js';
-import { openReplica, SLOT_MS } from './kill-setup.js';
+import type { JobInfo, Queue } from '../../../src/entries/jobs.ts';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
+import { installedEngines, FAULTS, startReplicas } from '../../e2e/process/replicas.ts';
+import { openReplica, SLOT_MS } from './kill-setup.ts';
 
 const program = bundledForTests(['test/services/jobs/kill-process.ts']);
 

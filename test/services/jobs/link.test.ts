@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { JobsLink } from '../../../src/services/jobs/link.js';
-import type { JobRun } from '../../../src/services/jobs/run.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { ModelEngine } from './model-engine.js';
+import { JobsLink } from '../../../src/services/jobs/link.ts';
+import type { JobRun } from '../../../src/services/jobs/run.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { ModelEngine } from './model-engine.ts';
 
 /** A worker of the queue `q` without prefetch. It has claimed the jobs `a` and `b`, and started `a`. */
 function setUp() {

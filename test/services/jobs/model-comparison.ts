@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import type { JobEngine, JobLimits, NewJob, StoredJob } from '../../../src/entries/jobs.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { ModelEngine } from './model-engine.js';
+import type { JobEngine, JobLimits, NewJob, StoredJob } from '../../../src/entries/jobs.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { ModelEngine } from './model-engine.ts';
 
 // Every delay is either zero or longer than the test, and every claim takes all available jobs, so results do not
 // depend on the clocks.

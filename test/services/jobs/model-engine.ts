@@ -1,6 +1,6 @@
-import { ClosedError, type Clock } from '../../../src/entries/core.js';
-import type * as Seam from '../../../src/entries/jobs.js';
-import { MAX_RESPONSE_BYTES, MAX_BATCH, queueFull } from '../../../src/services/jobs/engine.js';
+import { ClosedError, type Clock } from '../../../src/entries/core.ts';
+import type * as Seam from '../../../src/entries/jobs.ts';
+import { MAX_RESPONSE_BYTES, MAX_BATCH, queueFull } from '../../../src/services/jobs/engine.ts';
 
 type Mutable<Value> = { -readonly [Name in keyof Value]: Value[Name] };
 

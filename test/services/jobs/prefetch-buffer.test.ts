@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import type { Claimed } from '../../../src/services/jobs/engine.js';
-import { PrefetchBuffer } from '../../../src/services/jobs/prefetch.js';
-import type { JobRun } from '../../../src/services/jobs/run.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import type { Claimed } from '../../../src/services/jobs/engine.ts';
+import { PrefetchBuffer } from '../../../src/services/jobs/prefetch.ts';
+import type { JobRun } from '../../../src/services/jobs/run.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 /** A buffer with two slots and five claimed jobs. */
 async function setup() {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { RetryLaterError } from '../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { overlay } from './model-engine.js';
-import { range, World } from './world.js';
+import { RetryLaterError } from '../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { overlay } from './model-engine.ts';
+import { range, World } from './world.ts';
 
 /** A worker runs the first of ten slow jobs, and has prefetched the others. `remote` is another process's queue. */
 async function setUp() {

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Job, JobLimits, WorkerOptions } from '../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { sqliteAt } from './sql/fixtures.js';
-import { never, range, World } from './world.js';
+import type { Job, JobLimits, WorkerOptions } from '../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { sqlJobs } from '../../../src/entries/jobs/sql.ts';
+import { sqliteAt } from './sql/fixtures.ts';
+import { never, range, World } from './world.ts';
 
 describe.each(['embedded', 'sqlite'])('prefetch on %s', (engine) => {
   /** Starts a worker with concurrency 2 and prefetch 3 on eight one-second jobs. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { problemsOf, type QueueReport } from '../../../src/services/jobs/problems.js';
+import { problemsOf, type QueueReport } from '../../../src/services/jobs/problems.ts';
 
 it.each([
   [1_800_000, []],

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { range, World } from './world.js';
+import { range, World } from './world.ts';
 
 describe('child jobs', () => {
   it('are validated with their parent, and limited to 999', async () => {

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Jobs, type JobEngine, type NewJob } from '../../../src/entries/jobs.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { changeJobs, requireQueue, retryDead } from '../../../src/services/jobs/operate.js';
-import { examineQueues } from '../../../src/services/jobs/problems.js';
-import { ModelEngine } from './model-engine.js';
-import { unavailable, never, range, World } from './world.js';
-import { resolveQueueRules } from '../../../src/services/jobs/rules.js';
+import { Jobs, type JobEngine, type NewJob } from '../../../src/entries/jobs.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { changeJobs, requireQueue, retryDead } from '../../../src/services/jobs/operate.ts';
+import { examineQueues } from '../../../src/services/jobs/problems.ts';
+import { ModelEngine } from './model-engine.ts';
+import { unavailable, never, range, World } from './world.ts';
+import { resolveQueueRules } from '../../../src/services/jobs/rules.ts';
 
 it("a parent job receives its children's results after one child is retried", async () => {
   const [clock, onError] = [new VirtualClock(), vi.fn()];

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Fence } from '../../../src/entries/coordination.js';
-import { RetryLaterError, type Job, type JobEngine } from '../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { freezableClock } from './faults.js';
-import { unavailable, never, range, World } from './world.js';
+import { Fence } from '../../../src/entries/coordination.ts';
+import { RetryLaterError, type Job, type JobEngine } from '../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { freezableClock } from './faults.ts';
+import { unavailable, never, range, World } from './world.ts';
 
 type Exchange = NonNullable<JobEngine['exchange']>;
 

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { Jobs, type Job, type JobEngine, type JobState, type QueueOptions } from '../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { budget, seedsFor } from '../../support/budget.js';
-import { drive } from './drive.js';
-import { FaultyLink, freezableClock, type ProcessClock } from './faults.js';
-import { ModelEngine, overlay } from './model-engine.js';
-import { never, range } from './world.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { Jobs, type Job, type JobEngine, type JobState, type QueueOptions } from '../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { budget, seedsFor } from '../../support/budget.ts';
+import { drive } from './drive.ts';
+import { FaultyLink, freezableClock, type ProcessClock } from './faults.ts';
+import { ModelEngine, overlay } from './model-engine.ts';
+import { never, range } from './world.ts';
 
 const [TTL_MS, SLOT_MS, FAULT_PHASE_MS] = [900, 1000, budget(8000, 15_000)];
 /** After a freeze, a worker tries to renew its leases for this long before it aborts its handlers. */

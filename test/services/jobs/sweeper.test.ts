@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { JobEngine, Retention } from '../../../src/entries/jobs.js';
-import { range, World } from './world.js';
+import type { JobEngine, Retention } from '../../../src/entries/jobs.ts';
+import { range, World } from './world.ts';
 
 const DAY = 86_400_000;
 

@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { expect, it, onTestFinished } from 'vitest';
-import { World } from './world.js';
+import { World } from './world.ts';
 
 /** Collects the events of a tracing channel, adding `fields` to each as a tracer would. */
 function listen(name: string, fields: object = {}): object[] {

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { workOf } from '../../../src/base/waiting/work.js';
-import { ClosedError } from '../../../src/entries/core.js';
-import { FinalError, type Job, type JobEngine } from '../../../src/entries/jobs.js';
-import { freezableClock } from './faults.js';
-import { unavailable, never, range, World } from './world.js';
+import { workOf } from '../../../src/base/waiting/work.ts';
+import { ClosedError } from '../../../src/entries/core.ts';
+import { FinalError, type Job, type JobEngine } from '../../../src/entries/jobs.ts';
+import { freezableClock } from './faults.ts';
+import { unavailable, never, range, World } from './world.ts';
 
 const reasonOf = ({ signal }: Job) => signal.reason as { code: string; message: string } | undefined;
 

@@ -1,10 +1,10 @@
 import { onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { Jobs, type FailedJob, type JobEngine, type JobsOptions } from '../../../src/entries/jobs.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { drive } from './drive.js';
-import { ModelEngine, overlay } from './model-engine.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { Jobs, type FailedJob, type JobEngine, type JobsOptions } from '../../../src/entries/jobs.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { drive } from './drive.ts';
+import { ModelEngine, overlay } from './model-engine.ts';
 
 export const never = (): Promise<never> => new Promise(() => {});
 export const unavailable = (outcome: 'failed' | 'unknown' = 'unknown') =>

@@ -2,9 +2,9 @@
  * A candidate process that prints the start and end of each of its terms. It counts as leader at time t if
  * `requireHeld` succeeds after t.
  */
-import { sleep } from '../../../src/base/waiting/index.js';
-import { systemClock } from '../../../src/entries/core.js';
-import { connectKubernetes, LeaseElection, type KubernetesOptions } from '../../../src/entries/kubernetes.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { systemClock } from '../../../src/entries/core.ts';
+import { connectKubernetes, LeaseElection, type KubernetesOptions } from '../../../src/entries/kubernetes.ts';
 
 const { name, ttlMs, ...options } = JSON.parse(process.argv[2]!) as KubernetesOptions & { name: string; ttlMs: number };
 const client = await connectKubernetes(options);

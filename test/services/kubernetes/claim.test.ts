@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { LeaseClaim } from '../../../src/services/kubernetes/claim.js';
-import { fingerprintOf, checkStored, parseLease, type Lease } from '../../../src/services/kubernetes/lease.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { LeaseClaim } from '../../../src/services/kubernetes/claim.ts';
+import { fingerprintOf, checkStored, parseLease, type Lease } from '../../../src/services/kubernetes/lease.ts';
 
 const metadata = { uid: 'u', resourceVersion: '1' };
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { sleep, sleepInBackground } from '../../../src/base/waiting/index.js';
-import type { Grant } from '../../../src/entries/coordination.js';
-import { errorResponse } from './api-server.js';
-import { forbidden, watch, World, type Pod } from './world.js';
+import { sleep, sleepInBackground } from '../../../src/base/waiting/index.ts';
+import type { Grant } from '../../../src/entries/coordination.ts';
+import { errorResponse } from './api-server.ts';
+import { forbidden, watch, World, type Pod } from './world.ts';
 
 /** Calls `election.run` with work that takes `stopMs` to stop after its signal aborts. */
 function startCandidate(pod: Pod, stopMs = 0, signal?: AbortSignal) {

@@ -1,6 +1,6 @@
-import { sleepInBackground, waitAtMost } from '../../../src/base/waiting/index.js';
-import type { LeaseObject, Method } from './api-server.js';
-import type { Pod } from './world.js';
+import { sleepInBackground, waitAtMost } from '../../../src/base/waiting/index.ts';
+import type { LeaseObject, Method } from './api-server.ts';
+import type { Pod } from './world.ts';
 
 const [DURATION_MS, DEADLINE_MS, PERIOD_MS] = [15_000, 10_000, 2000];
 

@@ -1,9 +1,9 @@
-import { deferred } from '../../../src/base/waiting/index.js';
-import { LeaseElection, LeaseMutex, type KubernetesClient } from '../../../src/entries/kubernetes.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import type { Row, WaitCheck, BlockedCall } from '../../conventions/table.js';
-import { LeaseServer, type LeaseObject, type Method } from './api-server.js';
-import { clientOn } from './world.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { LeaseElection, LeaseMutex, type KubernetesClient } from '../../../src/entries/kubernetes.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import type { Row, WaitCheck, BlockedCall } from '../../conventions/table.ts';
+import { LeaseServer, type LeaseObject, type Method } from './api-server.ts';
+import { clientOn } from './world.ts';
 
 /** A client whose server answers once `ready` has resolved. */
 function clientOf(

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { errorResponse, type FakeApiResponse } from './api-server.js';
-import { watch, World } from './world.js';
+import { errorResponse, type FakeApiResponse } from './api-server.ts';
+import { watch, World } from './world.ts';
 
 const page = (status: number): FakeApiResponse => ({ status, body: '<html>no route</html>' });
 

@@ -1,9 +1,9 @@
 import { hostname } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
-import { errorResponse } from './api-server.js';
-import { forbidden, watch, World } from './world.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.ts';
+import { errorResponse } from './api-server.ts';
+import { forbidden, watch, World } from './world.ts';
 
 describe('a LeaseMutex', () => {
   it('serves calls on the same mutex in order, one at a time, without waiting for a poll', async () => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Fence, SessionLostError, type Fenced } from '../../../src/entries/coordination.js';
-import type { LeaseOptions } from '../../../src/entries/kubernetes.js';
-import { errorResponse } from './api-server.js';
-import { GoCandidate } from './go-candidate.js';
-import { forbidden, watch, World, type Pod } from './world.js';
+import { Fence, SessionLostError, type Fenced } from '../../../src/entries/coordination.ts';
+import type { LeaseOptions } from '../../../src/entries/kubernetes.ts';
+import { errorResponse } from './api-server.ts';
+import { GoCandidate } from './go-candidate.ts';
+import { forbidden, watch, World, type Pod } from './world.ts';
 
 const OLD = '2001-01-01T00:00:00.000000Z';
 const RIVAL = { holderIdentity: 'go', leaseDurationSeconds: 15, acquireTime: OLD, renewTime: OLD, leaseTransitions: 4 };

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { sleep, sleepInBackground } from '../../../src/base/waiting/index.js';
-import { systemClock } from '../../../src/entries/core.js';
-import { connectKubernetes, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
-import { budget, isThorough } from '../../support/budget.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startKubernetes, type KubernetesServer } from '../../support/servers/kubernetes.js';
-import { LeaseServer, type FakeApiResponse, type LeaseObject, type Method } from './api-server.js';
-import { startGo, startOurs, TTL_MS, type Rival, type Term } from './rivals.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { sleep, sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { systemClock } from '../../../src/entries/core.ts';
+import { connectKubernetes, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.ts';
+import { budget, isThorough } from '../../support/budget.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startKubernetes, type KubernetesServer } from '../../support/servers/kubernetes.ts';
+import { LeaseServer, type FakeApiResponse, type LeaseObject, type Method } from './api-server.ts';
+import { startGo, startOurs, TTL_MS, type Rival, type Term } from './rivals.ts';
 
 const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
 const VERBS = ['get', 'create', 'update'];

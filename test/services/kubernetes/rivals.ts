@@ -2,10 +2,10 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { Relay } from '../../support/relay.js';
-import { findProgram } from '../../support/servers/installed.js';
-import type { KubernetesServer } from '../../support/servers/kubernetes.js';
-import { pause } from '../../e2e/process/pause.js';
+import { Relay } from '../../support/relay.ts';
+import { findProgram } from '../../support/servers/installed.ts';
+import type { KubernetesServer } from '../../support/servers/kubernetes.ts';
+import { pause } from '../../e2e/process/pause.ts';
 
 /** The duration of the Lease on both sides. */
 export const TTL_MS = 5000;

@@ -1,8 +1,8 @@
-import { sleep, sleepInBackground } from '../../../src/base/waiting/index.js';
-import type { Grant } from '../../../src/entries/coordination.js';
-import { errorResponse } from './api-server.js';
-import { GoCandidate } from './go-candidate.js';
-import { World, type Delivery, type Pod } from './world.js';
+import { sleep, sleepInBackground } from '../../../src/base/waiting/index.ts';
+import type { Grant } from '../../../src/entries/coordination.ts';
+import { errorResponse } from './api-server.ts';
+import { GoCandidate } from './go-candidate.ts';
+import { World, type Delivery, type Pod } from './world.ts';
 
 /**
  * Simulates our candidates and a client-go candidate under pauses, partitions, delayed and lost messages, and clock

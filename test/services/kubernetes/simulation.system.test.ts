@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Simulation } from './simulation-fixtures.js';
+import { Simulation } from './simulation-fixtures.ts';
 
 it('the Lease simulation produces the same terms in two runs with the same seed', async () => {
   const [first, second] = [new Simulation(7), new Simulation(7)];

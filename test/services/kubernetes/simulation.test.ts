@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { budget, FIRST_SEED } from '../../support/budget.js';
-import { Simulation } from './simulation-fixtures.js';
+import { budget, FIRST_SEED } from '../../support/budget.ts';
+import { Simulation } from './simulation-fixtures.ts';
 
 const SEEDS = Number(process.env['SEEDS'] ?? budget(1, 100));
 

@@ -1,10 +1,10 @@
-import { seededRandom } from '../../../src/base/core/random.js';
-import { LeaseElection, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { KubernetesClient, type ApiResponse, type ApiRequest } from '../../../src/traffic/kubernetes/client.js';
-import type { Clock } from '../../../src/entries/core.js';
-import { SimulatedProcess } from '../coordination/simulated-process.js';
-import { LeaseServer, errorResponse, type FakeApiResponse, type LeaseObject, type Method } from './api-server.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { LeaseElection, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { KubernetesClient, type ApiResponse, type ApiRequest } from '../../../src/traffic/kubernetes/client.ts';
+import type { Clock } from '../../../src/entries/core.ts';
+import { SimulatedProcess } from '../coordination/simulated-process.ts';
+import { LeaseServer, errorResponse, type FakeApiResponse, type LeaseObject, type Method } from './api-server.ts';
 
 /** How the network delivers a request. A delay of `Infinity` drops the message. */
 export interface Delivery {

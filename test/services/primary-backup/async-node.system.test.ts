@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { line, numberedLines } from '../../replication/log/log-cluster.js';
-import { errorLike, startAsynchronous, type Setup } from './node-cluster.js';
+import { line, numberedLines } from '../../replication/log/log-cluster.ts';
+import { errorLike, startAsynchronous, type Setup } from './node-cluster.ts';
 
 /** Starts a cluster in which `a` has acknowledged two lines that its successor `b` lacks. `a` is still partitioned. */
 async function diverged(setup: Setup = {}, beforeCut?: (started: Started) => Promise<unknown>) {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { acknowledgedMarker } from '../../../src/replication/log/markers.js';
-import { restoreAcknowledged } from '../../../src/services/primary-backup/asynchronous.js';
-import { Cluster, HEARTBEAT, TIMEOUT } from './script.js';
+import { acknowledgedMarker } from '../../../src/replication/log/markers.ts';
+import { restoreAcknowledged } from '../../../src/services/primary-backup/asynchronous.ts';
+import { Cluster, HEARTBEAT, TIMEOUT } from './script.ts';
 
 const ASYNCHRONOUS = { acks: 0 };
 const LOST = [{ type: 'lostRange', range: { epoch: 2, from: 4, to: 6 } }];

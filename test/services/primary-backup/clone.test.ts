@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { setRedirect } from '../../../src/io/driver/member-addresses.js';
-import { MAX_ENDS } from '../../../src/services/primary-backup/record.js';
-import { Notebook } from '../../replication/log/log-cluster.js';
-import { errorLike, KEY, startSynchronous } from './node-cluster.js';
+import { PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { setRedirect } from '../../../src/io/driver/member-addresses.ts';
+import { MAX_ENDS } from '../../../src/services/primary-backup/record.ts';
+import { Notebook } from '../../replication/log/log-cluster.ts';
+import { errorLike, KEY, startSynchronous } from './node-cluster.ts';
 
 const IDS = ['a', 'b'];
 const HERE = { a: 'a', b: 'b' };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { runSeed } from './simulation-setup.js';
+import { runSeed } from './simulation-setup.ts';
 
 describe('a primary and its backups in simulation', () => {
   it('produce the same trace for the same seed, and a different trace for another seed', () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { applyForcedPromotion } from '../../../src/services/primary-backup/forced-promotion.js';
-import { Cluster } from './script.js';
+import { applyForcedPromotion } from '../../../src/services/primary-backup/forced-promotion.ts';
+import { Cluster } from './script.ts';
 
 it.each([
   ['an earlier', -1, 2],

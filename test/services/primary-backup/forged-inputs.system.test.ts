@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { NOTHING, seededRandom, type Input } from '../../../src/entries/core.js';
+import { NOTHING, seededRandom, type Input } from '../../../src/entries/core.ts';
 import {
   create,
   initialState,
@@ -10,11 +10,11 @@ import {
   type PrimaryBackupCommand,
   type PrimaryBackupMessage,
   type PrimaryBackupState,
-} from '../../../src/entries/primary-backup.js';
-import { seedsFor } from '../../support/budget.js';
-import { hasDefaultSeeds, namingSeed } from '../../replication/seeds.js';
-import { SMALL_LIMITS, RandomInputs } from '../../replication/raft/random-inputs.js';
-import { configurationEntry, configurationOf } from '../../replication/raft/script.js';
+} from '../../../src/entries/primary-backup.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { hasDefaultSeeds, namingSeed } from '../../replication/seeds.ts';
+import { SMALL_LIMITS, RandomInputs } from '../../replication/raft/random-inputs.ts';
+import { configurationEntry, configurationOf } from '../../replication/raft/script.ts';
 
 type AnyInput = Input<PrimaryBackupMessage, PrimaryBackupCommand>;
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { MembershipChange } from '../../../src/entries/host.js';
-import { MAX_ENDS } from '../../../src/services/primary-backup/record.js';
-import { membersOf } from '../../replication/raft/script.js';
-import { Cluster, HEARTBEAT, TIMEOUT } from './script.js';
-import type { StoreRequest } from './simulated-store.js';
+import type { MembershipChange } from '../../../src/entries/host.ts';
+import { MAX_ENDS } from '../../../src/services/primary-backup/record.ts';
+import { membersOf } from '../../replication/raft/script.ts';
+import { Cluster, HEARTBEAT, TIMEOUT } from './script.ts';
+import type { StoreRequest } from './simulated-store.ts';
 
 /** Long enough for a silent backup to leave the in-sync set, and too short for the primary to step down. */
 const LAG = TIMEOUT + 3 * HEARTBEAT;

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 /** One mutant: the source file, a description of the bug, the code to find and its replacement. */
 type Row = readonly [file: string, name: string, find: string, replace: string];

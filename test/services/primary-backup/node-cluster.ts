@@ -1,16 +1,16 @@
 import { expect, onTestFinished } from 'vitest';
-import { memoryStore, type CoordinationStore } from '../../../src/entries/coordination.js';
-import type { NodeId } from '../../../src/entries/core.js';
+import { memoryStore, type CoordinationStore } from '../../../src/entries/coordination.ts';
+import type { NodeId } from '../../../src/entries/core.ts';
 import {
   AsyncPrimaryBackupNode,
   PrimaryBackupNode,
   type EpochRecord,
   type PrimaryBackupNodeOptions,
-} from '../../../src/entries/primary-backup.js';
-import { SessionReplica } from '../../../src/entries/session-token.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { line, startLogCluster, type LogCluster, type MemberOptions } from '../../replication/log/log-cluster.js';
-import { StoreLink } from './node-store.js';
+} from '../../../src/entries/primary-backup.ts';
+import { SessionReplica } from '../../../src/entries/session-token.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { line, startLogCluster, type LogCluster, type MemberOptions } from '../../replication/log/log-cluster.ts';
+import { StoreLink } from './node-store.ts';
 
 export const KEY = 'orders/primary';
 

@@ -1,18 +1,18 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it, onTestFinished } from 'vitest';
-import { openStore } from '../../../src/entries/coordination/node.js';
-import type { EpochRecord } from '../../../src/entries/primary-backup.js';
-import { connect } from '../../../src/entries/state/node.js';
-import { startEtcd } from '../../support/servers/etcd.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { administer, postgresUrl, startPostgres } from '../../support/servers/postgres.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { bundledForTests } from '../../e2e/process/bundle.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { pause } from '../../e2e/process/pause.js';
-import { until } from '../../support/until.js';
-import { connectTo, KEY, tally, type ProcessSetup, type TallyStoreLocation } from './node-tally.js';
+import { openStore } from '../../../src/entries/coordination/node.ts';
+import type { EpochRecord } from '../../../src/entries/primary-backup.ts';
+import { connect } from '../../../src/entries/state/node.ts';
+import { startEtcd } from '../../support/servers/etcd.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { administer, postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { pause } from '../../e2e/process/pause.ts';
+import { until } from '../../support/until.ts';
+import { connectTo, KEY, tally, type ProcessSetup, type TallyStoreLocation } from './node-tally.ts';
 
 const programOf = bundledForTests(['test/services/primary-backup/node-process.ts']);
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeId } from '../../../src/entries/core.js';
-import { seedNewCluster } from '../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { errorLike, KEY, startSynchronous } from './node-cluster.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { seedNewCluster } from '../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { errorLike, KEY, startSynchronous } from './node-cluster.ts';
 
 const member = (id: NodeId) => ({ id, address: null });
 const voters = (...ids: NodeId[]) => ({ type: 'set', voters: ids.map(member), learners: [] }) as const;

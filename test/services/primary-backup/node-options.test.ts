@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { AsyncPrimaryBackupNode, PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { noopStateMachine, memoryNodeOptions } from '../../replication/log/house-scenes.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { errorLike, KEY, startSynchronous } from './node-cluster.js';
-import { StoreLink } from './node-store.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { AsyncPrimaryBackupNode, PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { noopStateMachine, memoryNodeOptions } from '../../replication/log/house-scenes.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { errorLike, KEY, startSynchronous } from './node-cluster.ts';
+import { StoreLink } from './node-store.ts';
 
 function optionsOf(ids = ['a', 'b']) {
   const time = new VirtualTime();

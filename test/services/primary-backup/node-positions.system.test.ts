@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { startSynchronous } from './node-cluster.js';
+import { startSynchronous } from './node-cluster.ts';
 
 describe('a read with a token', () => {
   it('is rejected only once its epoch is older than the last 64', async () => {

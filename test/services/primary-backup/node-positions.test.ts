@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { initialState } from '../../../src/entries/primary-backup.js';
-import { AppliedPosition } from '../../../src/services/primary-backup/node-positions.js';
-import { line, numberedLines } from '../../replication/log/log-cluster.js';
-import { startAsynchronous, startSynchronous, type Setup } from './node-cluster.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { initialState } from '../../../src/entries/primary-backup.ts';
+import { AppliedPosition } from '../../../src/services/primary-backup/node-positions.ts';
+import { line, numberedLines } from '../../replication/log/log-cluster.ts';
+import { startAsynchronous, startSynchronous, type Setup } from './node-cluster.ts';
 
 describe('a read with a token', () => {
   it('waits on a backup until the backup has applied the write', async () => {

@@ -1,7 +1,7 @@
 /* Runs one primary-backup member as a process: `node-process.ts ID SETUP`, where SETUP is JSON. */
-import { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
-import { openMemberOn } from '../../../src/entries/state/node.js';
-import { connectTo, KEY, tally, type ProcessSetup } from './node-tally.js';
+import { PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
+import { openMemberOn } from '../../../src/entries/state/node.ts';
+import { connectTo, KEY, tally, type ProcessSetup } from './node-tally.ts';
 
 const [, , id, json] = process.argv as [string, string, string, string];
 const { members, folder, store: storeLocation } = JSON.parse(json) as ProcessSetup;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { errorLike, KEY, startSynchronous } from './node-cluster.js';
+import { errorLike, KEY, startSynchronous } from './node-cluster.ts';
 
 const MANUAL = { failover: 'manual' } as const;
 const THREE = ['a', 'b', 'c'];

@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { initialState } from '../../../src/entries/primary-backup.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { RecordAccess } from '../../../src/services/primary-backup/node-store.js';
-import { memoryStore } from '../../../src/entries/coordination.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { initialState } from '../../../src/entries/primary-backup.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { RecordAccess } from '../../../src/services/primary-backup/node-store.ts';
+import { memoryStore } from '../../../src/entries/coordination.ts';
 
 const record = { epoch: 1, primary: 'a', inSync: ['a'], copies: 1, start: { term: 0, index: 0 }, ends: [] };
 

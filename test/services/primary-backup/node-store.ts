@@ -1,6 +1,6 @@
-import { QuorateError } from '../../../src/entries/core.js';
-import { memoryStore, type CoordinationStore } from '../../../src/entries/coordination.js';
-import { PrimaryBackupNode, type PrimaryBackupNodeOptions } from '../../../src/entries/primary-backup.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { memoryStore, type CoordinationStore } from '../../../src/entries/coordination.ts';
+import { PrimaryBackupNode, type PrimaryBackupNodeOptions } from '../../../src/entries/primary-backup.ts';
 
 /** One member's link to a store, with fault injection. */
 export class StoreLink {

@@ -1,8 +1,8 @@
-import type { CoordinationStore } from '../../../src/entries/coordination.js';
-import { connectEtcd } from '../../../src/entries/coordination/etcd.js';
-import { connectStore } from '../../../src/entries/coordination/node.js';
-import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
-import { defineState, map } from '../../../src/entries/state.js';
+import type { CoordinationStore } from '../../../src/entries/coordination.ts';
+import { connectEtcd } from '../../../src/entries/coordination/etcd.ts';
+import { connectStore } from '../../../src/entries/coordination/node.ts';
+import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
+import { defineState, map } from '../../../src/entries/state.ts';
 
 export const KEY = 'tally/primary';
 

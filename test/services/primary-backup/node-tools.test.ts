@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { inspect, type Parts } from '../../../src/entries/inspect.js';
-import { Metrics, primaryBackupMetrics } from '../../../src/entries/metrics.js';
-import { ask, bearer, command, TOKEN, type InspectionReply } from '../../tools/inspect/ask.js';
-import { startAsynchronous, startSynchronous } from './node-cluster.js';
+import { inspect, type Parts } from '../../../src/entries/inspect.ts';
+import { Metrics, primaryBackupMetrics } from '../../../src/entries/metrics.ts';
+import { ask, bearer, command, TOKEN, type InspectionReply } from '../../tools/inspect/ask.ts';
+import { startAsynchronous, startSynchronous } from './node-cluster.ts';
 
 function inspectNode(node: Parts[string]) {
   const inspection = inspect({ node }, { token: TOKEN });

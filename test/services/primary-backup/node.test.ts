@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { line, numberedLines } from '../../replication/log/log-cluster.js';
-import { errorLike, startWithStaleSurvivor, startAsynchronous, startSynchronous } from './node-cluster.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { line, numberedLines } from '../../replication/log/log-cluster.ts';
+import { errorLike, startWithStaleSurvivor, startAsynchronous, startSynchronous } from './node-cluster.ts';
 
 const THREE = ['a', 'b', 'c'];
 

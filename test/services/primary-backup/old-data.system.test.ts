@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { CLUSTER_ID_KEY } from '../../../src/replication/log/cluster-id.js';
-import { errorLike, KEY, startWithStaleSurvivor, startSynchronous } from './node-cluster.js';
-import { Cluster, HEARTBEAT, TIMEOUT } from './script.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { CLUSTER_ID_KEY } from '../../../src/replication/log/cluster-id.ts';
+import { errorLike, KEY, startWithStaleSurvivor, startSynchronous } from './node-cluster.ts';
+import { Cluster, HEARTBEAT, TIMEOUT } from './script.ts';
 
 const AUTOMATIC = { failover: 'automatic' } as const;
 

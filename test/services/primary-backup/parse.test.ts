@@ -4,14 +4,14 @@ import {
   parseMessage,
   type EpochRecord,
   type FailoverMessage,
-} from '../../../src/entries/primary-backup.js';
+} from '../../../src/entries/primary-backup.ts';
 import {
   formatRecord,
   isOlderRecord,
   isSameRecord,
   MAX_ENDS,
   parseRecord,
-} from '../../../src/services/primary-backup/record.js';
+} from '../../../src/services/primary-backup/record.ts';
 
 const MESSAGES: readonly FailoverMessage[] = [
   { type: 'poll', id: 1, lastLogTerm: 2, lastLogIndex: 3 },

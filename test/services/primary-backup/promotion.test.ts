@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { FailoverCommand } from '../../../src/entries/primary-backup.js';
-import { Cluster, HEARTBEAT, TIMEOUT } from './script.js';
-import type { StoreRequest } from './simulated-store.js';
+import type { FailoverCommand } from '../../../src/entries/primary-backup.ts';
+import { Cluster, HEARTBEAT, TIMEOUT } from './script.ts';
+import type { StoreRequest } from './simulated-store.ts';
 
 const AUTOMATIC = { failover: 'automatic' } as const;
 

@@ -1,4 +1,4 @@
-import { NOTHING, type Input, type NodeId } from '../../../src/entries/core.js';
+import { NOTHING, type Input, type NodeId } from '../../../src/entries/core.ts';
 import {
   create,
   initialState,
@@ -12,10 +12,10 @@ import {
   type PrimaryBackupOptions,
   type PrimaryBackupOutput,
   type PrimaryBackupState,
-} from '../../../src/entries/primary-backup.js';
-import type { RaftRecord } from '../../../src/entries/raft.js';
-import { configurationEntry, configurationOf } from '../../replication/raft/script.js';
-import { Register, type StoreRequest } from './simulated-store.js';
+} from '../../../src/entries/primary-backup.ts';
+import type { RaftRecord } from '../../../src/entries/raft.ts';
+import { configurationEntry, configurationOf } from '../../replication/raft/script.ts';
+import { Register, type StoreRequest } from './simulated-store.ts';
 
 /** The machine output with the given `type`. */
 type Output<T> = PrimaryBackupOutput & { readonly type: T };

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import type { EpochRecord, FailoverCommand, FailoverOutput } from '../../../src/entries/primary-backup.js';
-import { formatRecord, parseRecord } from '../../../src/services/primary-backup/record.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import type { EpochRecord, FailoverCommand, FailoverOutput } from '../../../src/entries/primary-backup.ts';
+import { formatRecord, parseRecord } from '../../../src/services/primary-backup/record.ts';
 
 /** A request from a machine to the store. */
 export type StoreRequest = FailoverOutput & { readonly type: 'readRecord' | 'writeRecord' };

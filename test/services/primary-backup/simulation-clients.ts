@@ -1,4 +1,4 @@
-import type { Entry } from '../../../src/entries/raft.js';
+import type { Entry } from '../../../src/entries/raft.ts';
 import {
   checkLinearizability,
   HistoryRecorder,
@@ -6,10 +6,10 @@ import {
   keyValueModel,
   type KeyValueInput,
   type KeyValueOutput,
-} from '../../../src/entries/testing.js';
-import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
-import type { Application, Host } from '../../replication/raft/raft-simulation.js';
-import type { Request } from '../../replication/raft/request-tracker.js';
+} from '../../../src/entries/testing.ts';
+import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
+import type { Application, Host } from '../../replication/raft/raft-simulation.ts';
+import type { Request } from '../../replication/raft/request-tracker.ts';
 
 /** The part of a simulated cluster that clients use. */
 export interface Service {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { seedsFor } from '../../support/budget.js';
-import { line } from '../../replication/log/log-cluster.js';
-import { KEY, startSynchronous } from './node-cluster.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { line } from '../../replication/log/log-cluster.ts';
+import { KEY, startSynchronous } from './node-cluster.ts';
 
 /**
  * Members that stop, start, write and take snapshots at random. They are full nodes, because the node, not the machine,

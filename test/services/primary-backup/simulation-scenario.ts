@@ -1,12 +1,12 @@
-import { seededRandom, type NodeId } from '../../../src/entries/core.js';
-import type { PrimaryBackupOptions } from '../../../src/entries/primary-backup.js';
-import type { TimedFault } from '../../../src/entries/testing.js';
+import { seededRandom, type NodeId } from '../../../src/entries/core.ts';
+import type { PrimaryBackupOptions } from '../../../src/entries/primary-backup.ts';
+import type { TimedFault } from '../../../src/entries/testing.ts';
 import {
   scenarioOf as logScenarioOf,
   type Scenario as LogScenario,
   type ScenarioOptions,
-} from '../../replication/raft/raft-scenario.js';
-import type { StoreConditions } from './simulated-store.js';
+} from '../../replication/raft/raft-scenario.ts';
+import type { StoreConditions } from './simulated-store.ts';
 
 /** An operator's command to one member. */
 export interface OperatorCommand {

@@ -1,4 +1,4 @@
-import { scenarioOf } from './simulation-scenario.js';
-import { runScenario, type PrimaryBackupResult } from './simulation.js';
+import { scenarioOf } from './simulation-scenario.ts';
+import { runScenario, type PrimaryBackupResult } from './simulation.ts';
 
 export const runSeed = (seed: number): PrimaryBackupResult => runScenario(scenarioOf({ seed }));

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { seedsFor } from '../../support/budget.js';
-import { hasDefaultSeeds } from '../../replication/seeds.js';
-import { scenarioOf } from './simulation-scenario.js';
-import { runScenario, type PrimaryBackupResult } from './simulation.js';
+import { seedsFor } from '../../support/budget.ts';
+import { hasDefaultSeeds } from '../../replication/seeds.ts';
+import { scenarioOf } from './simulation-scenario.ts';
+import { runScenario, type PrimaryBackupResult } from './simulation.ts';
 
 const seeds = seedsFor(60, 600);
 

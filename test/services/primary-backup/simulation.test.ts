@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seedsFor } from '../../support/budget.js';
-import { runSeed } from './simulation-setup.js';
+import { seedsFor } from '../../support/budget.ts';
+import { runSeed } from './simulation-setup.ts';
 
 describe('a primary and its backups in simulation', () => {
   it('keep every invariant under random faults, and end up in sync', () => {

@@ -1,21 +1,21 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import * as primaryBackup from '../../../src/entries/primary-backup.js';
-import type { Link, TraceEvent } from '../../../src/entries/testing.js';
-import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
-import { voterIdsIn } from '../../../src/replication/consensus/leader-log/configuration.js';
-import type { SimulatedNode } from '../../../src/tools/testing/simulation/node.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import * as primaryBackup from '../../../src/entries/primary-backup.ts';
+import type { Link, TraceEvent } from '../../../src/entries/testing.ts';
+import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
+import { voterIdsIn } from '../../../src/replication/consensus/leader-log/configuration.ts';
+import type { SimulatedNode } from '../../../src/tools/testing/simulation/node.ts';
 import {
   LogCluster,
   runCluster,
   type Host,
   type LogModule,
   type RunResult,
-} from '../../replication/raft/raft-simulation.js';
-import type { Request } from '../../replication/raft/request-tracker.js';
-import { SimulatedStore } from './simulated-store.js';
-import { RegisterClients } from './simulation-clients.js';
-import { PrimaryBackupInvariants } from './simulation-invariants.js';
-import type { OperatorCommand, Scenario } from './simulation-scenario.js';
+} from '../../replication/raft/raft-simulation.ts';
+import type { Request } from '../../replication/raft/request-tracker.ts';
+import { SimulatedStore } from './simulated-store.ts';
+import { RegisterClients } from './simulation-clients.ts';
+import { PrimaryBackupInvariants } from './simulation-invariants.ts';
+import type { OperatorCommand, Scenario } from './simulation-scenario.ts';
 
 /** The statistics of a run, in addition to Raft's. */
 export interface PrimaryBackupResult extends RunResult {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { pause, QuorateError } from '../../../src/entries/core.js';
-import { openRouterFixture } from './router-fixture.js';
+import { pause, QuorateError } from '../../../src/entries/core.ts';
+import { openRouterFixture } from './router-fixture.ts';
 
 /**
  * Session `kept` makes a write that reaches `b`, and session `lost` a write that does not. Then `b` is promoted and

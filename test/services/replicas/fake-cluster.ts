@@ -1,6 +1,6 @@
-import { deferred, type Deferred } from '../../../src/base/waiting/index.js';
-import { Database, type Row } from '../../../src/entries/sql.js';
-import type { Clock } from '../../../src/entries/core.js';
+import { deferred, type Deferred } from '../../../src/base/waiting/index.ts';
+import { Database, type Row } from '../../../src/entries/sql.ts';
+import type { Clock } from '../../../src/entries/core.ts';
 
 const lsnOf = (index: number): string => `0/${(index * 64).toString(16)}`;
 

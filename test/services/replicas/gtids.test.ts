@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { RoundRobin } from '../../../src/entries/balancer.js';
-import type { Row } from '../../../src/entries/sql.js';
-import type { Sample } from '../../../src/services/replicas/observation.js';
-import { mysqlProbe } from '../../../src/services/replicas/probes/mysql.js';
-import { Routing } from '../../../src/services/replicas/routing.js';
-import { EMPTY_HISTORY } from '../../../src/services/replicas/session-entries.js';
-import { MAX_SAMPLES, Topology } from '../../../src/services/replicas/topology.js';
+import { RoundRobin } from '../../../src/entries/balancer.ts';
+import type { Row } from '../../../src/entries/sql.ts';
+import type { Sample } from '../../../src/services/replicas/observation.ts';
+import { mysqlProbe } from '../../../src/services/replicas/probes/mysql.ts';
+import { Routing } from '../../../src/services/replicas/routing.ts';
+import { EMPTY_HISTORY } from '../../../src/services/replicas/session-entries.ts';
+import { MAX_SAMPLES, Topology } from '../../../src/services/replicas/topology.ts';
 
 const [FIRST, SECOND] = ['3e11fa47-71ca-11e1-9e33-c80aa9429562', '8a94f357-aab4-11df-86ab-c80aa9429563'];
 

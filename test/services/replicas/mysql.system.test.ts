@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { budget } from '../../support/budget.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startMariadb } from '../../support/servers/mariadb.js';
-import { startMember } from '../../support/servers/replica-set.js';
-import { testPromotion, testReads } from './real-cases.js';
-import { find, insert, newId, realCluster, REPLICAS_ONLY, statusOf, untilRoles, writeNote } from './real-cluster.js';
+import { budget } from '../../support/budget.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startMariadb } from '../../support/servers/mariadb.ts';
+import { startMember } from '../../support/servers/replica-set.ts';
+import { testPromotion, testReads } from './real-cases.ts';
+import { find, insert, newId, realCluster, REPLICAS_ONLY, statusOf, untilRoles, writeNote } from './real-cluster.ts';
 
 const engines = budget<('mariadb' | 'mysql')[]>(['mariadb'], ['mariadb', 'mysql']);
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { openRouterFixture } from './router-fixture.js';
+import { openRouterFixture } from './router-fixture.ts';
 
 describe('openReplicaRouter', () => {
   it('waits for a primary that is slow to connect', async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { RoundRobin } from '../../../src/entries/balancer.js';
-import { Metrics, replicaRouterMetrics } from '../../../src/entries/metrics.js';
-import { Database, type SqlDialect } from '../../../src/entries/sql.js';
-import { openRouterFixture } from './router-fixture.js';
+import { RoundRobin } from '../../../src/entries/balancer.ts';
+import { Metrics, replicaRouterMetrics } from '../../../src/entries/metrics.ts';
+import { Database, type SqlDialect } from '../../../src/entries/sql.ts';
+import { openRouterFixture } from './router-fixture.ts';
 
 const fakeDatabase = (dialect: SqlDialect, rows: unknown = []): Database =>
   new Database({ dialect, connect: () => ({ query: () => rows, release: () => {} }) });

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { Row } from '../../../src/entries/sql.js';
-import { postgresProbe } from '../../../src/services/replicas/probes/postgres.js';
+import type { Row } from '../../../src/entries/sql.ts';
+import { postgresProbe } from '../../../src/services/replicas/probes/postgres.ts';
 
 const PRIMARY = {
   ...{ standby: 'false', cluster: '7001', time: 0, timeline: 1, page: 8192, segment: 2 ** 24 },

@@ -1,12 +1,12 @@
 import pg from 'pg';
 import postgres from 'postgres';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { postgresDatabase } from '../../../src/entries/sql.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { postgresUrl, startPgbouncer } from '../../support/servers/postgres.js';
-import { startMember, type SetMember } from '../../support/servers/replica-set.js';
-import { testPromotion, testReads } from './real-cases.js';
-import { find, insert, newId, realCluster, REPLICAS_ONLY, statusOf, untilRoles, writeNote } from './real-cluster.js';
+import { postgresDatabase } from '../../../src/entries/sql.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { postgresUrl, startPgbouncer } from '../../support/servers/postgres.ts';
+import { startMember, type SetMember } from '../../support/servers/replica-set.ts';
+import { testPromotion, testReads } from './real-cases.ts';
+import { find, insert, newId, realCluster, REPLICAS_ONLY, statusOf, untilRoles, writeNote } from './real-cluster.ts';
 
 async function setStandbys(primary: SetMember, names: string): Promise<void> {
   await primary.run(`ALTER SYSTEM SET synchronous_standby_names = '${names}'`, 'SELECT pg_reload_conf()');

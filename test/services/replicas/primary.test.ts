@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { findPrimary, type KnownServer } from '../../../src/services/replicas/primary.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { findPrimary, type KnownServer } from '../../../src/services/replicas/primary.ts';
 
 const SLOW = new QuorateError('timeout', 'no answer');
 

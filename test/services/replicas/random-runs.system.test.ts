@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { seedsFor } from '../../support/budget.js';
-import { openRouterFixture } from './router-fixture.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { openRouterFixture } from './router-fixture.ts';
 
 /** Sessions write and read through two routers, while replicas advance, stall and fail at random. */
 async function run(seed: number): Promise<{ wentBack: number; onReplicas: number }> {

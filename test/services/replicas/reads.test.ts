@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { RoundRobin } from '../../../src/entries/balancer.js';
-import { budget } from '../../support/budget.js';
-import { fakeCluster } from './fake-cluster.js';
-import { openRouterFixture } from './router-fixture.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { RoundRobin } from '../../../src/entries/balancer.ts';
+import { budget } from '../../support/budget.ts';
+import { fakeCluster } from './fake-cluster.ts';
+import { openRouterFixture } from './router-fixture.ts';
 
 describe('a read', () => {
   it('goes to the primary unless it opts in to replicas', async () => {

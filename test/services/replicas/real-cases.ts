@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { isQuorateError } from '../../../src/entries/core.js';
-import type { ReplicaRouter } from '../../../src/entries/replicas.js';
-import type { Database } from '../../../src/entries/sql.js';
-import { Relay } from '../../support/relay.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import type { ReplicaRouter } from '../../../src/entries/replicas.ts';
+import type { Database } from '../../../src/entries/sql.ts';
+import { Relay } from '../../support/relay.ts';
 import {
   find,
   insert,
@@ -12,7 +12,7 @@ import {
   untilRoles,
   writeNote,
   type RealCluster,
-} from './real-cluster.js';
+} from './real-cluster.ts';
 
 /** Defines the tests shared by all three database engines, which run while `a` is the primary. */
 export function testReads(cluster: RealCluster): void {

@@ -1,11 +1,11 @@
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
-import { openReplicaRouter, type ReplicaRouter, type ReplicaRouterOptions } from '../../../src/entries/replicas.js';
-import type { Session } from '../../../src/entries/session-token.js';
-import { mysqlDatabase, postgresDatabase, type Database, type Query } from '../../../src/entries/sql.js';
-import { startReplicaSet, type ReplicaSet, type ReplicatingEngine } from '../../support/servers/replica-set.js';
-import { until } from '../../support/until.js';
+import { openReplicaRouter, type ReplicaRouter, type ReplicaRouterOptions } from '../../../src/entries/replicas.ts';
+import type { Session } from '../../../src/entries/session-token.ts';
+import { mysqlDatabase, postgresDatabase, type Database, type Query } from '../../../src/entries/sql.ts';
+import { startReplicaSet, type ReplicaSet, type ReplicatingEngine } from '../../support/servers/replica-set.ts';
+import { until } from '../../support/until.ts';
 
 export type ServerName = 'a' | 'b' | 'c';
 

@@ -4,10 +4,10 @@ import {
   type ReadRouteOptions,
   type ReplicaRouter,
   type ReplicaRouterOptions,
-} from '../../../src/entries/replicas.js';
-import type { Session } from '../../../src/entries/session-token.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { fakeCluster } from './fake-cluster.js';
+} from '../../../src/entries/replicas.ts';
+import type { Session } from '../../../src/entries/session-token.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { fakeCluster } from './fake-cluster.ts';
 
 /** A router on fake servers, in virtual time. */
 export async function openRouterFixture(options: Partial<ReplicaRouterOptions> = {}) {

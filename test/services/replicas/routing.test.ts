@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { PowerOfTwoChoices } from '../../../src/entries/balancer.js';
-import type { LogMark, Sample } from '../../../src/services/replicas/observation.js';
-import { Routing } from '../../../src/services/replicas/routing.js';
+import { PowerOfTwoChoices } from '../../../src/entries/balancer.ts';
+import type { LogMark, Sample } from '../../../src/services/replicas/observation.ts';
+import { Routing } from '../../../src/services/replicas/routing.ts';
 import {
   EMPTY_HISTORY,
   SessionEntries,
   sessionOf,
   type SessionHistory,
-} from '../../../src/services/replicas/session-entries.js';
-import { Topology } from '../../../src/services/replicas/topology.js';
+} from '../../../src/services/replicas/session-entries.ts';
+import { Topology } from '../../../src/services/replicas/topology.ts';
 
 /** Positions in the logs 0, 1 and so on, as in the replication domains of MariaDB. */
 const marksAt = (...indexes: number[]): LogMark[] =>

@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { isQuorateError, systemClock } from '../../../src/entries/core.js';
-import { openReplicaRouter, type ReplicaRouter } from '../../../src/entries/replicas.js';
-import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
-import { Session } from '../../../src/entries/session-token.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { fakeCluster } from './fake-cluster.js';
+import { isQuorateError, systemClock } from '../../../src/entries/core.ts';
+import { openReplicaRouter, type ReplicaRouter } from '../../../src/entries/replicas.ts';
+import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.ts';
+import { Session } from '../../../src/entries/session-token.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { fakeCluster } from './fake-cluster.ts';
 
 /** Opens two routers, standing in for two processes. Replica `c` receives every write, and replica `b` none. */
 async function openTwoRouters(): Promise<ReplicaRouter[]> {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Session } from '../../../src/entries/session-token.js';
-import { MAX_ENTRIES } from '../../../src/services/replicas/session-entries.js';
-import { openRouterFixture } from './router-fixture.js';
+import { Session } from '../../../src/entries/session-token.ts';
+import { MAX_ENTRIES } from '../../../src/services/replicas/session-entries.ts';
+import { openRouterFixture } from './router-fixture.ts';
 
 const entries = (count: number): string => `1:${Array.from({ length: count }, (_, at) => `db.r.s${at}=0.1`).join(';')}`;
 

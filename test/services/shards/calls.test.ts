@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import type { CoordinationStore } from '../../../src/entries/coordination.js';
-import { defineService, method, RequestError, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
-import type { Middleware, OutgoingCall } from '../../../src/entries/rpc.js';
-import { implementSharded, shardClient, type KeyedCall, type OwnedShard } from '../../../src/entries/shards.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { keyIn, never, World } from './world.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import type { CoordinationStore } from '../../../src/entries/coordination.ts';
+import { defineService, method, RequestError, rpcClient, rpcServer, type } from '../../../src/entries/rpc.ts';
+import type { Middleware, OutgoingCall } from '../../../src/entries/rpc.ts';
+import { implementSharded, shardClient, type KeyedCall, type OwnedShard } from '../../../src/entries/shards.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { keyIn, never, World } from './world.ts';
 
 const values = { input: type<unknown>(), output: type<unknown>() };
 const service = defineService('rooms', { say: method(values), read: method({ ...values, idempotent: true }) });

@@ -1,19 +1,19 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { memoryStore, type CoordinationStore } from '../../../src/entries/coordination.js';
-import { connectEtcd } from '../../../src/entries/coordination/etcd.js';
-import { connectNats } from '../../../src/entries/coordination/nats.js';
-import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
-import { connectRedis } from '../../../src/entries/coordination/redis.js';
-import { defineService, method, rpcServer, type } from '../../../src/entries/rpc.js';
-import { implementSharded, openShards, shardClient, type Shards } from '../../../src/entries/shards.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { budget, isThorough } from '../../support/budget.js';
-import { startEtcd } from '../../support/servers/etcd.js';
-import { isInstalled, type EngineName } from '../../support/servers/installed.js';
-import { startNats } from '../../support/servers/nats.js';
-import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
-import { startRedis } from '../../support/servers/redis.js';
-import { embeddedFixture } from '../coordination/embedded/store-fixture.js';
+import { memoryStore, type CoordinationStore } from '../../../src/entries/coordination.ts';
+import { connectEtcd } from '../../../src/entries/coordination/etcd.ts';
+import { connectNats } from '../../../src/entries/coordination/nats.ts';
+import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
+import { connectRedis } from '../../../src/entries/coordination/redis.ts';
+import { defineService, method, rpcServer, type } from '../../../src/entries/rpc.ts';
+import { implementSharded, openShards, shardClient, type Shards } from '../../../src/entries/shards.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { budget, isThorough } from '../../support/budget.ts';
+import { startEtcd } from '../../support/servers/etcd.ts';
+import { isInstalled, type EngineName } from '../../support/servers/installed.ts';
+import { startNats } from '../../support/servers/nats.ts';
+import { postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
+import { startRedis } from '../../support/servers/redis.ts';
+import { embeddedFixture } from '../coordination/embedded/store-fixture.ts';
 
 const COUNT = budget(48, 1024);
 

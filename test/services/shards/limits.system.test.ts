@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { World } from './world.js';
+import { World } from './world.ts';
 
 it('`ownerOf` rejects new calls when 10,000 calls are already waiting', async () => {
   const world = new World();

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.js';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { ShardOwnership } from '../../../src/services/shards/ownership.js';
+import { QuorateError } from '../../../src/base/core/errors.ts';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { ShardOwnership } from '../../../src/services/shards/ownership.ts';
 
 function hold(run: () => unknown = () => {}) {
   const session = new AbortController();

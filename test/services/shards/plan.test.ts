@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { plan } from '../../../src/services/shards/plan.js';
+import { plan } from '../../../src/services/shards/plan.ts';
 
 type Owners = (string | undefined)[];
 

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import type { OwnedShard } from '../../../src/entries/shards.js';
-import { storeGroups, type GroupMember } from '../../../src/entries/stream.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { ShardFailures } from '../../../src/services/shards/failures.js';
-import { planPreferred, type Preferences } from '../../../src/services/shards/plan.js';
-import { infoOf } from '../stream/samples.js';
-import { World } from './world.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import type { OwnedShard } from '../../../src/entries/shards.ts';
+import { storeGroups, type GroupMember } from '../../../src/entries/stream.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { ShardFailures } from '../../../src/services/shards/failures.ts';
+import { planPreferred, type Preferences } from '../../../src/services/shards/plan.ts';
+import { infoOf } from '../stream/samples.ts';
+import { World } from './world.ts';
 
 const fail = () => Promise.reject(new Error('no disk'));
 

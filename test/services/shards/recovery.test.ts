@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { Mutex } from '../../../src/entries/coordination.js';
-import type { OwnedShard } from '../../../src/entries/shards.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { ShardFailures } from '../../../src/services/shards/failures.js';
-import { planPreferred } from '../../../src/services/shards/plan.js';
-import { World } from './world.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { Mutex } from '../../../src/entries/coordination.ts';
+import type { OwnedShard } from '../../../src/entries/shards.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { ShardFailures } from '../../../src/services/shards/failures.ts';
+import { planPreferred } from '../../../src/services/shards/plan.ts';
+import { World } from './world.ts';
 
 const prefers = { declines: {}, waits: false, spreads: false };
 const fail = () => Promise.reject(new Error('the connection was dropped'));

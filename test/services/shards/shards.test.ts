@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred, sleep } from '../../../src/base/waiting/index.js';
-import { createStore, memoryStore, unavailableError } from '../../../src/entries/coordination.js';
-import { openShards, type OwnedShard, type ShardsOptions } from '../../../src/entries/shards.js';
-import { shardOf } from '../../../src/services/shards/layout.js';
-import { keyIn, never, World } from './world.js';
+import { deferred, sleep } from '../../../src/base/waiting/index.ts';
+import { createStore, memoryStore, unavailableError } from '../../../src/entries/coordination.ts';
+import { openShards, type OwnedShard, type ShardsOptions } from '../../../src/entries/shards.ts';
+import { shardOf } from '../../../src/services/shards/layout.ts';
+import { keyIn, never, World } from './world.ts';
 
 describe('openShards', () => {
   it('acquires, rebalances and hands back shards without waiting for any timer', async () => {

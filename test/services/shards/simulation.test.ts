@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { sleep, sleepInBackground } from '../../../src/base/waiting/index.js';
-import { createStore, unavailableError, type StoreEngine } from '../../../src/entries/coordination.js';
-import { openShards, type OwnedShard, type Shards } from '../../../src/entries/shards.js';
-import type { Session } from '../../../src/services/coordination/session.js';
-import { seedsFor } from '../../support/budget.js';
-import { Owners } from '../coordination/owners.js';
-import { SimulatedProcess } from '../coordination/simulated-process.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { sleep, sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { createStore, unavailableError, type StoreEngine } from '../../../src/entries/coordination.ts';
+import { openShards, type OwnedShard, type Shards } from '../../../src/entries/shards.ts';
+import type { Session } from '../../../src/services/coordination/session.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { Owners } from '../coordination/owners.ts';
+import { SimulatedProcess } from '../coordination/simulated-process.ts';
 
 const [COUNT, TTL_MS] = [7, 1000];
 

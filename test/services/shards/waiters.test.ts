@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Waiters } from '../../../src/services/shards/waiters.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Waiters } from '../../../src/services/shards/waiters.ts';
 
 it('Waiters drops a waiter that has timed out', async () => {
   const clock = new VirtualClock();

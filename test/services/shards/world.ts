@@ -1,6 +1,6 @@
-import type { CoordinationStore } from '../../../src/entries/coordination.js';
-import { openShards, type Shards, type ShardsOptions } from '../../../src/entries/shards.js';
-import { Owners } from '../coordination/owners.js';
+import type { CoordinationStore } from '../../../src/entries/coordination.ts';
+import { openShards, type Shards, type ShardsOptions } from '../../../src/entries/shards.ts';
+import { Owners } from '../coordination/owners.ts';
 
 export const never = (): Promise<never> => new Promise(() => {});
 

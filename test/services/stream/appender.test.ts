@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { deferred, type Deferred } from '../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import type { StreamEngine } from '../../../src/entries/stream.js';
-import { unavailable, never, range } from '../jobs/world.js';
-import { recordOf } from './samples.js';
-import { World } from './world.js';
+import { deferred, type Deferred } from '../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import type { StreamEngine } from '../../../src/entries/stream.ts';
+import { unavailable, never, range } from '../jobs/world.ts';
+import { recordOf } from './samples.ts';
+import { World } from './world.ts';
 
 it('a batched append request is aborted only after all its callers have aborted', async () => {
   const world = new World();

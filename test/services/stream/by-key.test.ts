@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { handleByKey } from '../../../src/services/stream/groups/by-key.js';
-import { range } from '../jobs/world.js';
-import { recordOf } from './samples.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { handleByKey } from '../../../src/services/stream/groups/by-key.ts';
+import { range } from '../jobs/world.ts';
+import { recordOf } from './samples.ts';
 
 /**
  * A partition with `count` pages of one key. Its first handler runs until the partition is lost, and then calls `end`.

@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
-import { toStream } from '../../../src/entries/stream.js';
-import { BYTES_FORMAT } from '../../../src/services/stream/bytes-format.js';
-import { flattenBatches } from '../../../src/services/stream/each-of.js';
-import { murmur2 } from '../../../src/services/stream/kafka/record.js';
-import { plainDraft, plainRecord } from '../../../src/services/stream/nats/format.js';
-import { toMap } from '../../../src/services/stream/nats/server.js';
-import { JSON_FORMAT, toNewRecord } from '../../../src/services/stream/record.js';
-import { toArray } from '../../support/to-array.js';
-import { test as onKafka } from './kafka/engine-fixtures.js';
-import { dataIn, World } from './world.js';
+import { toStream } from '../../../src/entries/stream.ts';
+import { BYTES_FORMAT } from '../../../src/services/stream/bytes-format.ts';
+import { flattenBatches } from '../../../src/services/stream/each-of.ts';
+import { murmur2 } from '../../../src/services/stream/kafka/record.ts';
+import { plainDraft, plainRecord } from '../../../src/services/stream/nats/format.ts';
+import { toMap } from '../../../src/services/stream/nats/server.ts';
+import { JSON_FORMAT, toNewRecord } from '../../../src/services/stream/record.ts';
+import { toArray } from '../../support/to-array.ts';
+import { test as onKafka } from './kafka/engine-fixtures.ts';
+import { dataIn, World } from './world.ts';
 
 const format = 'bytes';
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));

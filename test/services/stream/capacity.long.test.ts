@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { FinalError } from '../../../src/entries/stream.js';
-import { never, range } from '../jobs/world.js';
-import { spiedStream } from './spied-stream.js';
-import { bankOf } from './events/accounts.js';
-import { numberStream } from './number-stream.js';
-import { World } from './world.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { FinalError } from '../../../src/entries/stream.ts';
+import { never, range } from '../jobs/world.ts';
+import { spiedStream } from './spied-stream.ts';
+import { bankOf } from './events/accounts.ts';
+import { numberStream } from './number-stream.ts';
+import { World } from './world.ts';
 
 describe('appending', () => {
   it.each([

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import type { StreamEngine } from '../../../src/entries/stream.js';
-import { streamEngineCases, VirtualClock } from '../../../src/entries/testing.js';
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
-import { failureOf, runCases } from '../../tools/testing/conformance/run-cases.js';
-import { drive } from '../jobs/drive.js';
-import { overlay } from './world.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import type { StreamEngine } from '../../../src/entries/stream.ts';
+import { streamEngineCases, VirtualClock } from '../../../src/entries/testing.ts';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { MemoryStreamEngine } from '../../../src/services/stream/memory.ts';
+import { failureOf, runCases } from '../../tools/testing/conformance/run-cases.ts';
+import { drive } from '../jobs/drive.ts';
+import { overlay } from './world.ts';
 
 type Flaw = (engine: StreamEngine) => Partial<StreamEngine>;
 

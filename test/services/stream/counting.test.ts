@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { countBetween } from '../../../src/services/stream/count.js';
-import { countStreams } from '../../../src/services/stream/operate.js';
-import { unavailable } from '../jobs/world.js';
-import { infoOf } from './samples.js';
-import { World } from './world.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { countBetween } from '../../../src/services/stream/count.ts';
+import { countStreams } from '../../../src/services/stream/operate.ts';
+import { unavailable } from '../jobs/world.ts';
+import { infoOf } from './samples.ts';
+import { World } from './world.ts';
 
 it.each([
   [0, 50, 1, 30],

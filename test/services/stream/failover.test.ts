@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { StreamEngine } from '../../../src/entries/stream.js';
-import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
-import { toArray } from '../../support/to-array.js';
-import { range } from '../jobs/world.js';
-import { World } from './world.js';
+import type { StreamEngine } from '../../../src/entries/stream.ts';
+import { MemoryStreamEngine } from '../../../src/services/stream/memory.ts';
+import { toArray } from '../../support/to-array.ts';
+import { range } from '../jobs/world.ts';
+import { World } from './world.ts';
 
 const lost = { code: 'foreign-position', message: expect.stringContaining('lost records') as string };
 

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { memoryStreams, type StreamOptions, type Streams } from '../../../src/entries/stream.js';
-import { sqlStreams } from '../../../src/entries/stream/sql.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { sqliteAt } from '../jobs/sql/fixtures.js';
-import { World } from './embedded/world.js';
+import { memoryStreams, type StreamOptions, type Streams } from '../../../src/entries/stream.ts';
+import { sqlStreams } from '../../../src/entries/stream/sql.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { sqliteAt } from '../jobs/sql/fixtures.ts';
+import { World } from './embedded/world.ts';
 
 const [HOUR, WEEK] = [3_600_000, 604_800_000];
 const sale = (id: string, key = 'ann', data = 30) => ({ id, key, data });

@@ -1,12 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ClosedError, type Clock } from '../../../src/entries/core.js';
-import { FinalError, storeGroups, type StreamEngine } from '../../../src/entries/stream.js';
-import { resolveConsumerRules } from '../../../src/services/stream/groups/rules.js';
-import { Owners } from '../coordination/owners.js';
-import { unavailable, never, range } from '../jobs/world.js';
-import { failWhen, numberStream } from './number-stream.js';
-import { infoOf, recordOf } from './samples.js';
-import { overlay, World } from './world.js';
+import { ClosedError, type Clock } from '../../../src/entries/core.ts';
+import { FinalError, storeGroups, type StreamEngine } from '../../../src/entries/stream.ts';
+import { resolveConsumerRules } from '../../../src/services/stream/groups/rules.ts';
+import { Owners } from '../coordination/owners.ts';
+import { unavailable, never, range } from '../jobs/world.ts';
+import { failWhen, numberStream } from './number-stream.ts';
+import { infoOf, recordOf } from './samples.ts';
+import { overlay, World } from './world.ts';
 
 describe('consumer ordering', () => {
   it("handles each key's records in order, and different keys concurrently", async () => {

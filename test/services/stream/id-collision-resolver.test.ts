@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Aggregate, memoryStreams } from '../../../src/entries/stream.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { refusalOf, versionConflict } from '../../../src/services/stream/errors.js';
+import { Aggregate, memoryStreams } from '../../../src/entries/stream.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { refusalOf, versionConflict } from '../../../src/services/stream/errors.ts';
 
 function open() {
   const clock = new VirtualClock();

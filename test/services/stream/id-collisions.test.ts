@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.js';
-import type { Append, Appended, StreamEngine, StreamInfo } from '../../../src/services/stream/engine.js';
-import { versionConflict } from '../../../src/services/stream/errors.js';
-import { IdCollisionResolver, USER_ID_MARKER } from '../../../src/services/stream/id-collision-resolver.js';
+import { QuorateError } from '../../../src/base/core/errors.ts';
+import type { Append, Appended, StreamEngine, StreamInfo } from '../../../src/services/stream/engine.ts';
+import { versionConflict } from '../../../src/services/stream/errors.ts';
+import { IdCollisionResolver, USER_ID_MARKER } from '../../../src/services/stream/id-collision-resolver.ts';
 
 const info = { name: 's' } as StreamInfo;
 const outage = new QuorateError('timeout', 'down', { outcome: 'failed' });

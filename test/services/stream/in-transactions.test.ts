@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { BatchLimiter } from '../../../src/services/stream/groups/batch-limiter.js';
-import { handleInTransactions } from '../../../src/services/stream/groups/in-transactions.js';
-import { infoOf } from './samples.js';
-import type { StoredOffset } from '../../../src/services/stream/groups/position-table.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { BatchLimiter } from '../../../src/services/stream/groups/batch-limiter.ts';
+import { handleInTransactions } from '../../../src/services/stream/groups/in-transactions.ts';
+import { infoOf } from './samples.ts';
+import type { StoredOffset } from '../../../src/services/stream/groups/position-table.ts';
 
 /** Mocks a page with offsets 3, 5 and 8 that ends at 11, and a database that records the writes of each commit. */
 function open(death: string | null = null, offsets = [3, 5, 8]) {

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { createPool } from 'mysql2/promise';
-import { mysqlDatabase } from '../../../src/entries/sql.js';
-import type { Streams } from '../../../src/entries/stream.js';
-import { connectNatsStreams } from '../../../src/entries/stream/nats.js';
-import { connectStreams, openStreams } from '../../../src/entries/stream/node.js';
-import { connectRedisStreams } from '../../../src/entries/stream/redis.js';
-import { connectPostgresStreams, sqlStreams } from '../../../src/entries/stream/sql.js';
-import type { KillSetup } from '../../e2e/process/replicas.js';
+import { mysqlDatabase } from '../../../src/entries/sql.ts';
+import type { Streams } from '../../../src/entries/stream.ts';
+import { connectNatsStreams } from '../../../src/entries/stream/nats.ts';
+import { connectStreams, openStreams } from '../../../src/entries/stream/node.ts';
+import { connectRedisStreams } from '../../../src/entries/stream/redis.ts';
+import { connectPostgresStreams, sqlStreams } from '../../../src/entries/stream/sql.ts';
+import type { KillSetup } from '../../e2e/process/replicas.ts';
 
 export const LAYOUT = { partitions: 4 };
 export const GROUPS = ['one', 'two'];

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { StreamRecord } from '../../../src/entries/stream.js';
-import { bundledForTests } from '../../e2e/process/bundle.js';
-import { installedEngines, FAULTS, startReplicas } from '../../e2e/process/replicas.js';
-import { toArray } from '../../support/to-array.js';
-import { GROUPS, LAYOUT, openReplica } from './kill-setup.js';
+import type { StreamRecord } from '../../../src/entries/stream.ts';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
+import { installedEngines, FAULTS, startReplicas } from '../../e2e/process/replicas.ts';
+import { toArray } from '../../support/to-array.ts';
+import { GROUPS, LAYOUT, openReplica } from './kill-setup.ts';
 
 const program = bundledForTests(['test/services/stream/kill-process.ts']);
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { range } from '../jobs/world.js';
-import { spiedStream } from './spied-stream.js';
+import { range } from '../jobs/world.ts';
+import { spiedStream } from './spied-stream.ts';
 
 describe('many readers in one process', () => {
   it('shares engine requests among 100 following readers', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { never, range } from '../jobs/world.js';
-import { World } from './world.js';
+import { never, range } from '../jobs/world.ts';
+import { World } from './world.ts';
 
 describe('appending', () => {
   it('rejects with `overloaded` while 100,000 records are queued', async () => {

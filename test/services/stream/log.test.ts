@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { Streams, type StreamEngine, type Stream } from '../../../src/entries/stream.js';
-import { toArray } from '../../support/to-array.js';
-import { unavailable, never, range } from '../jobs/world.js';
-import { dataIn, World } from './world.js';
+import { Streams, type StreamEngine, type Stream } from '../../../src/entries/stream.ts';
+import { toArray } from '../../support/to-array.ts';
+import { unavailable, never, range } from '../jobs/world.ts';
+import { dataIn, World } from './world.ts';
 
 const numbers = (count: number, keys = 4) => range(count).map((data) => ({ key: `k${data % keys}`, data }));
 const sorted = (list: readonly number[]) => [...list].sort((a, b) => a - b);

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { Stream, StreamEngine } from '../../../src/entries/stream.js';
-import { toArray } from '../../support/to-array.js';
-import { dataIn, World } from './world.js';
+import type { Stream, StreamEngine } from '../../../src/entries/stream.ts';
+import { toArray } from '../../support/to-array.ts';
+import { dataIn, World } from './world.ts';
 
 describe('a stream that does not exist', () => {
   it.each<[string, (stream: Stream) => Promise<unknown>, unknown]>([

@@ -1,6 +1,6 @@
-import type { ConsumeOptions, StreamEngine } from '../../../src/entries/stream.js';
-import { range } from '../jobs/world.js';
-import { World } from './world.js';
+import type { ConsumeOptions, StreamEngine } from '../../../src/entries/stream.ts';
+import { range } from '../jobs/world.ts';
+import { World } from './world.ts';
 
 /** Creates a stream of the numbers below `count`, each keyed by its remainder modulo `keys`. */
 export async function numberStream(count: number, keys: number, partitions = 1) {

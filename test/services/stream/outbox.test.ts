@@ -1,8 +1,8 @@
 import Sqlite from 'libsql';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { memoryStreams, Streams, toStream, type Stream, type StreamRecord } from '../../../src/entries/stream.js';
-import { Outbox, sqliteDatabase, type OutboxMessage } from '../../../src/entries/transaction.js';
-import { overlay } from './world.js';
+import { memoryStreams, Streams, toStream, type Stream, type StreamRecord } from '../../../src/entries/stream.ts';
+import { Outbox, sqliteDatabase, type OutboxMessage } from '../../../src/entries/transaction.ts';
+import { overlay } from './world.ts';
 
 let outbox: Outbox;
 let streams: Streams;

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { PartitionRun } from '../../../src/services/stream/groups/partition-run.js';
-import { unavailable, range } from '../jobs/world.js';
-import { infoOf, recordOf } from './samples.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { PartitionRun } from '../../../src/services/stream/groups/partition-run.ts';
+import { unavailable, range } from '../jobs/world.ts';
+import { infoOf, recordOf } from './samples.ts';
 
 function open(until = Infinity) {
   const clock = new VirtualClock();

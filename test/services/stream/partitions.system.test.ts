@@ -1,6 +1,6 @@
 import Sqlite from 'libsql';
 import { describe, expect, it } from 'vitest';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
 import {
   FinalError,
   openMemoryProjection,
@@ -9,10 +9,10 @@ import {
   type StreamEngine,
   type StreamOptions,
   type StreamRecord,
-} from '../../../src/entries/stream.js';
-import { countStreams } from '../../../src/services/stream/operate.js';
-import { range } from '../jobs/world.js';
-import { dataIn, World } from './world.js';
+} from '../../../src/entries/stream.ts';
+import { countStreams } from '../../../src/services/stream/operate.ts';
+import { range } from '../jobs/world.ts';
+import { dataIn, World } from './world.ts';
 
 /** The records of three partitions of unequal length. The letter names the partition, and the digit is the offset. */
 const ALL = ['a0', 'a1', 'b0', 'b1', 'b2', 'c0', 'c1', 'c2', 'c3'];

@@ -1,9 +1,9 @@
 import Sqlite from 'libsql';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { PositionTable } from '../../../src/services/stream/groups/position-table.js';
-import { createPositionTable, namedSchemas } from '../../../src/services/stream/groups/rules.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { PositionTable } from '../../../src/services/stream/groups/position-table.ts';
+import { createPositionTable, namedSchemas } from '../../../src/services/stream/groups/rules.ts';
 
 const NEW = { offset: null, isCopy: false, seek: null, requireValid() {} };
 const CLAIM = { name: 'p', owner: 'a' };

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Link } from '../../../src/services/engine-client/link.js';
-import { Log } from '../../../src/services/stream/log.js';
-import { ReadAhead } from '../../../src/services/stream/read-ahead.js';
-import { unavailable, range } from '../jobs/world.js';
-import { infoOf } from './samples.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Link } from '../../../src/services/engine-client/link.ts';
+import { Log } from '../../../src/services/stream/log.ts';
+import { ReadAhead } from '../../../src/services/stream/read-ahead.ts';
+import { unavailable, range } from '../jobs/world.ts';
+import { infoOf } from './samples.ts';
 
 /** A reader of partitions with 5,000 records. */
 function open(caps = {}, size = 1000) {

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { ReadLimiter } from '../../../src/services/stream/groups/read-limiter.js';
-import { nextTurn } from '../../support/next-turn.js';
-import { unavailable, range } from '../jobs/world.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { ReadLimiter } from '../../../src/services/stream/groups/read-limiter.ts';
+import { nextTurn } from '../../support/next-turn.ts';
+import { unavailable, range } from '../jobs/world.ts';
 
 const { signal } = new AbortController();
 

@@ -1,13 +1,13 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/timeout.js';
-import type { StreamInfo } from '../../../src/services/stream/engine.js';
-import type { PartitionRun } from '../../../src/services/stream/groups/partition-run.js';
-import type { PositionTable } from '../../../src/services/stream/groups/position-table.js';
-import { reconcile, RestoreWatch } from '../../../src/services/stream/groups/reconcile.js';
-import { DeadLetterReplayGuard } from '../../../src/services/stream/groups/replay-guard.js';
-import type { Log } from '../../../src/services/stream/log.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { nextTurn } from '../../support/next-turn.js';
+import { deferred } from '../../../src/base/waiting/timeout.ts';
+import type { StreamInfo } from '../../../src/services/stream/engine.ts';
+import type { PartitionRun } from '../../../src/services/stream/groups/partition-run.ts';
+import type { PositionTable } from '../../../src/services/stream/groups/position-table.ts';
+import { reconcile, RestoreWatch } from '../../../src/services/stream/groups/reconcile.ts';
+import { DeadLetterReplayGuard } from '../../../src/services/stream/groups/replay-guard.ts';
+import type { Log } from '../../../src/services/stream/log.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { nextTurn } from '../../support/next-turn.ts';
 
 const info = { id: 's', partitions: 3 } as StreamInfo;
 const guard = DeadLetterReplayGuard.prototype;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { unescapeValues } from '../../../src/services/stream/bytes.js';
-import { checkHeaders, toNewRecord, toRecord } from '../../../src/services/stream/record.js';
-import { recordOf } from './samples.js';
+import { unescapeValues } from '../../../src/services/stream/bytes.ts';
+import { checkHeaders, toNewRecord, toRecord } from '../../../src/services/stream/record.ts';
+import { recordOf } from './samples.ts';
 
 it('record validation treats a `null` key as no key', () => {
   expect(toNewRecord({ key: null, data: 1 }, () => 'id').key).toBeNull();

@@ -1,15 +1,15 @@
 import Sqlite from 'libsql';
 import { describe, expect, it, vi } from 'vitest';
-import { workOf } from '../../../src/base/waiting/work.js';
-import { RetryLaterError } from '../../../src/entries/jobs.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { Projection, type DeliveryIn, type GroupEngine } from '../../../src/entries/stream.js';
-import { CrashDetector } from '../../../src/services/stream/groups/crash-detector.js';
-import type { CommitMetadata } from '../../../src/services/stream/groups/offset-committer.js';
-import { resume } from '../../../src/services/stream/groups/resume.js';
-import { never, range } from '../jobs/world.js';
-import { numberStream } from './number-stream.js';
-import { overlay, World } from './world.js';
+import { workOf } from '../../../src/base/waiting/work.ts';
+import { RetryLaterError } from '../../../src/entries/jobs.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { Projection, type DeliveryIn, type GroupEngine } from '../../../src/entries/stream.ts';
+import { CrashDetector } from '../../../src/services/stream/groups/crash-detector.ts';
+import type { CommitMetadata } from '../../../src/services/stream/groups/offset-committer.ts';
+import { resume } from '../../../src/services/stream/groups/resume.ts';
+import { never, range } from '../jobs/world.ts';
+import { numberStream } from './number-stream.ts';
+import { overlay, World } from './world.ts';
 
 /** A stream with three records, and a consumer database that can be backed up, restored and wiped. */
 async function setUpLedger() {

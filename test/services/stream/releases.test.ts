@@ -1,9 +1,9 @@
 import Sqlite from 'libsql';
 import { describe, expect, it } from 'vitest';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { FinalError, Projection, upcasting, type ConsumeInOptions, type From } from '../../../src/entries/stream.js';
-import { range } from '../jobs/world.js';
-import { World } from './world.js';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { FinalError, Projection, upcasting, type ConsumeInOptions, type From } from '../../../src/entries/stream.ts';
+import { range } from '../jobs/world.ts';
+import { World } from './world.ts';
 
 const newDatabase = () => sqliteDatabase(new Sqlite(':memory:'));
 

@@ -1,14 +1,14 @@
 import Sqlite from 'libsql';
 import { describe, expect, it, vi } from 'vitest';
-import { RetryLaterError } from '../../../src/entries/jobs.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { Projection, type ConsumeOptions } from '../../../src/entries/stream.js';
-import { stuckRecordsOf } from '../../../src/services/stream/groups/failure-tracker.js';
-import { findDeadLetter, pageDeadLetters, readRecordAt } from '../../../src/services/stream/operate.js';
-import { replayDeadLetters, skipStuckRecord } from '../../../src/services/stream/repair.js';
-import { test as testOnKafka } from './kafka/engine-fixtures.js';
-import { failWhen, numberStream } from './number-stream.js';
-import { overlay } from './world.js';
+import { RetryLaterError } from '../../../src/entries/jobs.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { Projection, type ConsumeOptions } from '../../../src/entries/stream.ts';
+import { stuckRecordsOf } from '../../../src/services/stream/groups/failure-tracker.ts';
+import { findDeadLetter, pageDeadLetters, readRecordAt } from '../../../src/services/stream/operate.ts';
+import { replayDeadLetters, skipStuckRecord } from '../../../src/services/stream/repair.ts';
+import { test as testOnKafka } from './kafka/engine-fixtures.ts';
+import { failWhen, numberStream } from './number-stream.ts';
+import { overlay } from './world.ts';
 
 const RETRYING = { maxAttempts: Infinity, backoffMs: 20_000, maxBackoffMs: 20_000, ttlMs: 300_000 };
 

@@ -1,10 +1,10 @@
 import Sqlite from 'libsql';
 import { describe, expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import type { StreamEngine } from '../../../src/entries/stream.js';
-import { PositionTable } from '../../../src/services/stream/groups/position-table.js';
-import { numberStream } from './number-stream.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import type { StreamEngine } from '../../../src/entries/stream.ts';
+import { PositionTable } from '../../../src/services/stream/groups/position-table.ts';
+import { numberStream } from './number-stream.ts';
 
 /** A group that has handled three of five records, and has stopped. */
 async function stoppedGroup(hasDatabase: boolean, reusesOffsets: boolean) {

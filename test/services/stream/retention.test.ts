@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { memoryStreams, type StreamInfo, type Streams } from '../../../src/entries/stream.js';
-import { sqlStreams } from '../../../src/entries/stream/sql.js';
-import { sqliteAt } from '../jobs/sql/fixtures.js';
-import { append, definition, readAll, record, World } from './embedded/world.js';
+import { memoryStreams, type StreamInfo, type Streams } from '../../../src/entries/stream.ts';
+import { sqlStreams } from '../../../src/entries/stream/sql.ts';
+import { sqliteAt } from '../jobs/sql/fixtures.ts';
+import { append, definition, readAll, record, World } from './embedded/world.ts';
 
 const PARTITIONS = [0, 1, 2];
 

@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.js';
-import type { GroupRequest, StreamEngine } from '../../../src/entries/stream.js';
-import { findDeadLetter } from '../../../src/services/stream/operate.js';
-import { replayDeadLetters, retryStuckRecord, skipStuckRecord } from '../../../src/services/stream/repair.js';
-import { failWhen, numberStream } from './number-stream.js';
-import { overlay } from './world.js';
+import { QuorateError } from '../../../src/base/core/errors.ts';
+import type { GroupRequest, StreamEngine } from '../../../src/entries/stream.ts';
+import { findDeadLetter } from '../../../src/services/stream/operate.ts';
+import { replayDeadLetters, retryStuckRecord, skipStuckRecord } from '../../../src/services/stream/repair.ts';
+import { failWhen, numberStream } from './number-stream.ts';
+import { overlay } from './world.ts';
 
 const AT = { partition: 0, offset: 0 };
 

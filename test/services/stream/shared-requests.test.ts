@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { SharedRequests } from '../../../src/services/stream/shared-requests.js';
-import { unavailable, range } from '../jobs/world.js';
-import { World } from './world.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { SharedRequests } from '../../../src/services/stream/shared-requests.ts';
+import { unavailable, range } from '../jobs/world.ts';
+import { World } from './world.ts';
 
 function open() {
   const clock = new VirtualClock();

@@ -1,18 +1,18 @@
 import Sqlite from 'libsql';
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import type { StoreEngine } from '../../../src/entries/coordination.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { storeGroups, Streams, type StreamEngine, type StreamRecord } from '../../../src/entries/stream.js';
-import { createStore } from '../../../src/services/coordination/create-store.js';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { budget, seedsFor } from '../../support/budget.js';
-import { toArray } from '../../support/to-array.js';
-import { SimulatedProcess } from '../coordination/simulated-process.js';
-import { drive } from '../jobs/drive.js';
-import { unavailable, never, range } from '../jobs/world.js';
-import { overlay, World } from './world.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import type { StoreEngine } from '../../../src/entries/coordination.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { storeGroups, Streams, type StreamEngine, type StreamRecord } from '../../../src/entries/stream.ts';
+import { createStore } from '../../../src/services/coordination/create-store.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { budget, seedsFor } from '../../support/budget.ts';
+import { toArray } from '../../support/to-array.ts';
+import { SimulatedProcess } from '../coordination/simulated-process.ts';
+import { drive } from '../jobs/drive.ts';
+import { unavailable, never, range } from '../jobs/world.ts';
+import { overlay, World } from './world.ts';
 
 const [FAULT_PHASE_MS, TTL_MS, PARTITIONS] = [budget(5000, 12_000), 1000, 3];
 

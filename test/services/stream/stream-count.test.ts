@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { memoryStreams } from '../../../src/entries/stream.js';
-import { RECLAIM_MS } from '../../../src/services/stream/embedded/service.js';
-import { canCreateStream } from '../../../src/services/stream/stream-count.js';
-import { bareMember, LAYOUT } from './embedded/bare-member.js';
+import { memoryStreams } from '../../../src/entries/stream.ts';
+import { RECLAIM_MS } from '../../../src/services/stream/embedded/service.ts';
+import { canCreateStream } from '../../../src/services/stream/stream-count.ts';
+import { bareMember, LAYOUT } from './embedded/bare-member.ts';
 
 const names = (count: number, suffix = '') => Array.from({ length: count }, (_, n) => `${n}${suffix}`);
 

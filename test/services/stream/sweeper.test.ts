@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Link } from '../../../src/services/engine-client/link.js';
-import { Sweeper } from '../../../src/services/stream/sweeper.js';
-import { unavailable } from '../jobs/world.js';
-import { infoOf } from './samples.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Link } from '../../../src/services/engine-client/link.ts';
+import { Sweeper } from '../../../src/services/stream/sweeper.ts';
+import { unavailable } from '../jobs/world.ts';
+import { infoOf } from './samples.ts';
 
 function open() {
   const clock = new VirtualClock();

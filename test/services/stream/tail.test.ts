@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Link } from '../../../src/services/engine-client/link.js';
-import { Cursor } from '../../../src/services/stream/cursor.js';
-import { Log } from '../../../src/services/stream/log.js';
-import { Tail } from '../../../src/services/stream/tail.js';
-import { range } from '../jobs/world.js';
-import { infoOf } from './samples.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Link } from '../../../src/services/engine-client/link.ts';
+import { Cursor } from '../../../src/services/stream/cursor.ts';
+import { Log } from '../../../src/services/stream/log.ts';
+import { Tail } from '../../../src/services/stream/tail.ts';
+import { range } from '../jobs/world.ts';
+import { infoOf } from './samples.ts';
 
 function open() {
   const clock = new VirtualClock();

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { TruncationCheck } from '../../../src/services/stream/truncation-check.js';
-import { infoOf, recordOf } from './samples.js';
+import { TruncationCheck } from '../../../src/services/stream/truncation-check.ts';
+import { infoOf, recordOf } from './samples.ts';
 
 /** A partition of 200 records in pages of two. Records from `lostFrom` on were rewritten with the same ids. */
 const pagesOf =

@@ -1,12 +1,12 @@
 import { onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { memoryStore } from '../../../src/entries/coordination.js';
-import type { QuorateError } from '../../../src/entries/core.js';
-import { Streams, type FailedRecord, type StreamEngine, type StreamsOptions } from '../../../src/entries/stream.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
-import { toArray } from '../../support/to-array.js';
-import { drive } from '../jobs/drive.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import type { QuorateError } from '../../../src/entries/core.ts';
+import { Streams, type FailedRecord, type StreamEngine, type StreamsOptions } from '../../../src/entries/stream.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryStreamEngine } from '../../../src/services/stream/memory.ts';
+import { toArray } from '../../support/to-array.ts';
+import { drive } from '../jobs/drive.ts';
 
 /** Proxies `base` with the members in `changes` overridden. Later edits to `changes` take effect too. */
 export function overlay<Base extends object>(base: Base, changes: Partial<Base>): Base {

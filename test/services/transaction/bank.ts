@@ -1,5 +1,5 @@
-import { seededRandom } from '../../../src/entries/core.js';
-import type { Branch, BranchWork, Database } from '../../../src/entries/transaction.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import type { Branch, BranchWork, Database } from '../../../src/entries/transaction.ts';
 
 const ACCOUNTS = 8;
 

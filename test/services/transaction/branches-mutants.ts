@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 const at = 'test/services/transaction/at/on-sqlite.test.ts';
 const logic = 'test/services/transaction/at/on-sqlite.system.test.ts';

@@ -12,8 +12,8 @@ import {
   TransactionTable,
   type Query,
   type Step,
-} from '../../../src/entries/transaction.js';
-import { onEachServer } from './databases.js';
+} from '../../../src/entries/transaction.ts';
+import { onEachServer } from './databases.ts';
 
 onEachServer('connections', (here) => {
   it('drops a connection to a server that has become read-only, as after a failover', async () => {

@@ -1,4 +1,4 @@
-import { Database, type SqlConnection } from '../../../src/entries/transaction.js';
+import { Database, type SqlConnection } from '../../../src/entries/transaction.ts';
 
 /** A database that drops the connection at one chosen statement. */
 export interface CutDatabase {

@@ -11,13 +11,13 @@ import {
   sqliteDatabase,
   type Database,
   type SqlDialect,
-} from '../../../src/entries/transaction.js';
-import { budget } from '../../support/budget.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startMariadb } from '../../support/servers/mariadb.js';
-import { startMysql } from '../../support/servers/mysql.js';
-import { startPostgres } from '../../support/servers/postgres.js';
-import type { EngineServer } from '../../support/servers/server.js';
+} from '../../../src/entries/transaction.ts';
+import { budget } from '../../support/budget.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startMariadb } from '../../support/servers/mariadb.ts';
+import { startMysql } from '../../support/servers/mysql.ts';
+import { startPostgres } from '../../support/servers/postgres.ts';
+import type { EngineServer } from '../../support/servers/server.ts';
 
 const drivers = { mysqlDatabase, postgresDatabase, sqliteDatabase };
 

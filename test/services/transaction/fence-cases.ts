@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
-import { BranchFence, type FencedOperation, type Query } from '../../../src/entries/transaction.js';
-import type { DatabaseFixture } from './databases.js';
-import { connectionReset, intercept } from './intercept.js';
+import { BranchFence, type FencedOperation, type Query } from '../../../src/entries/transaction.ts';
+import type { DatabaseFixture } from './databases.ts';
+import { connectionReset, intercept } from './intercept.ts';
 
 export function fenceCases(fixture: DatabaseFixture): void {
   let fence: BranchFence;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { BranchFence } from '../../../src/entries/transaction.js';
-import { tryEnterFence } from '../../../src/services/transaction/finish.js';
-import { driverError, scriptedDatabase } from './scripted-database.js';
+import { BranchFence } from '../../../src/entries/transaction.ts';
+import { tryEnterFence } from '../../../src/services/transaction/finish.ts';
+import { driverError, scriptedDatabase } from './scripted-database.ts';
 
 const run = { transaction: 't', branch: 'b', operation: 'run' };
 

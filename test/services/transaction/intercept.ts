@@ -1,5 +1,5 @@
-import type { Clock } from '../../../src/entries/core.js';
-import { Database, type SqlConnection } from '../../../src/entries/transaction.js';
+import type { Clock } from '../../../src/entries/core.ts';
+import { Database, type SqlConnection } from '../../../src/entries/transaction.ts';
 
 /** Called instead of each statement. Call `run` to execute the statement. */
 export type Interceptor = (text: string, run: () => Promise<unknown>) => Promise<unknown>;

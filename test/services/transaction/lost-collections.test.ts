@@ -1,8 +1,8 @@
 import Sqlite from 'libsql';
 import { expect, it, onTestFinished } from 'vitest';
-import { memoryStore, Tasks } from '../../../src/entries/coordination.js';
-import { BranchFence, Outbox, sqliteDatabase } from '../../../src/entries/transaction.js';
-import { catchWarnings } from '../../support/warnings.js';
+import { memoryStore, Tasks } from '../../../src/entries/coordination.ts';
+import { BranchFence, Outbox, sqliteDatabase } from '../../../src/entries/transaction.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 it('a fence, an outbox and tasks warn of a Map or Set whose entries JSON drops', async () => {
   const warnings = catchWarnings();

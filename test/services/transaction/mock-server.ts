@@ -1,5 +1,5 @@
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { BranchFence, Database, type Query, type Row, type SqlConnection } from '../../../src/entries/transaction.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { BranchFence, Database, type Query, type Row, type SqlConnection } from '../../../src/entries/transaction.ts';
 
 /** A transaction on the server. */
 interface ServerTransaction {

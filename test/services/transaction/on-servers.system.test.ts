@@ -1,4 +1,4 @@
-import { onEachServer } from './databases.js';
-import { fenceCases } from './fence-cases.js';
+import { onEachServer } from './databases.ts';
+import { fenceCases } from './fence-cases.ts';
 
 onEachServer('BranchFence', fenceCases);

@@ -1,4 +1,4 @@
-import { onSqlite } from './databases.js';
-import { fenceCases } from './fence-cases.js';
+import { onSqlite } from './databases.ts';
+import { fenceCases } from './fence-cases.ts';
 
 onSqlite('BranchFence', fenceCases);

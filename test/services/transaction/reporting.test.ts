@@ -1,6 +1,6 @@
 import Sqlite from 'libsql';
 import { beforeEach, expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 import {
   BranchFence,
   HalfMessages,
@@ -11,10 +11,10 @@ import {
   saga,
   sqliteDatabase,
   type Database,
-} from '../../../src/entries/transaction.js';
-import { twoPhaseCommit } from '../../../src/entries/transaction/commit.js';
-import { catchWarnings, type Warning } from '../../support/warnings.js';
-import { Cluster } from './commit/cluster.js';
+} from '../../../src/entries/transaction.ts';
+import { twoPhaseCommit } from '../../../src/entries/transaction/commit.ts';
+import { catchWarnings, type Warning } from '../../support/warnings.ts';
+import { Cluster } from './commit/cluster.ts';
 
 let clock: VirtualClock;
 let database: Database;

@@ -8,8 +8,8 @@ import {
   Outbox,
   TransactionTable,
   XaBranches,
-} from '../../../src/entries/transaction.js';
-import { scriptedDatabase } from './scripted-database.js';
+} from '../../../src/entries/transaction.ts';
+import { scriptedDatabase } from './scripted-database.ts';
 
 const { database } = scriptedDatabase('postgres');
 const table = 'mine';

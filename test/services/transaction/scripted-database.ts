@@ -1,5 +1,5 @@
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Database, type Query, type Row, type SqlDialect } from '../../../src/entries/transaction.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Database, type Query, type Row, type SqlDialect } from '../../../src/entries/transaction.ts';
 
 /** Maps a SQL substring to the rows or error that matching statements return. The first match wins. */
 export type SqlResponses = Record<string, readonly Row[] | Error>;

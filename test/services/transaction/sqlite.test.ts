@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { expect, it, onTestFinished } from 'vitest';
-import { processHolds } from '../../../src/base/waiting/process-hold.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { processHolds } from '../../../src/base/waiting/process-hold.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 import {
   AtBranches,
   BranchFence,
@@ -16,9 +16,9 @@ import {
   Outbox,
   sqliteDatabase,
   TransactionTable,
-} from '../../../src/entries/transaction.js';
-import { startDatabase } from './databases.js';
-import { connectionReset, intercept } from './intercept.js';
+} from '../../../src/entries/transaction.ts';
+import { startDatabase } from './databases.ts';
+import { connectionReset, intercept } from './intercept.ts';
 
 it('a transaction that finds the SQLite database busy is retried and commits', async () => {
   const host = await startDatabase('sqlite');

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { storedValue, stringifyValue, valueOf } from '../../../src/services/transaction/stored-value.js';
+import { storedValue, stringifyValue, valueOf } from '../../../src/services/transaction/stored-value.ts';
 
 const date = new Date(1234);
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { isQuorateError, systemClock } from '../../../src/entries/core.js';
-import { MemoryTransactionStore, type Branch, type BranchContext } from '../../../src/entries/transaction.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { isQuorateError, systemClock } from '../../../src/entries/core.ts';
+import { MemoryTransactionStore, type Branch, type BranchContext } from '../../../src/entries/transaction.ts';
 
 /** The points at which a test can stop the coordinator. */
 export type StopAt = 'before the decision' | 'after the decision' | 'between two branches';

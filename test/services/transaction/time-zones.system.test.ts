@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Database, Inbox, TransactionTable, type Query } from '../../../src/entries/transaction.js';
-import { onEachServer } from './databases.js';
+import { Database, Inbox, TransactionTable, type Query } from '../../../src/entries/transaction.ts';
+import { onEachServer } from './databases.ts';
 
 /** The daylight saving transitions of `Test/Berlin` (2:00 to 3:00, and 3:00 to 2:00), as Unix seconds. */
 const [FORWARD, BACK] = [1_711_846_800, 1_729_990_800];

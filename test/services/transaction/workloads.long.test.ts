@@ -1,10 +1,10 @@
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { AtBranches, HeldBranches, XaBranches, type Database } from '../../../src/entries/transaction.js';
-import { budget, FIRST_SEED } from '../../support/budget.js';
-import { Bank, type MakeBranch } from './bank.js';
-import { cutConnection } from './cut-connection.js';
-import { onEachServer } from './databases.js';
-import { TestCoordinator } from './test-coordinator.js';
+import { AtBranches, HeldBranches, XaBranches, type Database } from '../../../src/entries/transaction.ts';
+import { budget, FIRST_SEED } from '../../support/budget.ts';
+import { Bank, type MakeBranch } from './bank.ts';
+import { cutConnection } from './cut-connection.ts';
+import { onEachServer } from './databases.ts';
+import { TestCoordinator } from './test-coordinator.ts';
 
 const [CLIENTS, TRANSFERS, RESTARTS] = [budget(3, 4), budget(6, 25), budget(1, 4)];
 

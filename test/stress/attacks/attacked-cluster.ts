@@ -3,11 +3,11 @@ import { rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isQuorateError, systemClock } from '../../../src/entries/core.js';
-import { openRequests, type Requests } from '../../../src/entries/host.js';
-import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
-import type { FromServer, ServerSample, ToServer } from '../../support/commands/attack-server.js';
-import { openTransport, type TransportChoice } from './attacked-transport.js';
+import { isQuorateError, systemClock } from '../../../src/entries/core.ts';
+import { openRequests, type Requests } from '../../../src/entries/host.ts';
+import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';
+import type { FromServer, ServerSample, ToServer } from '../../support/commands/attack-server.ts';
+import { openTransport, type TransportChoice } from './attacked-transport.ts';
 
 const IDS = ['a', 'b', 'c'];
 /** The number of concurrent puts. */

@@ -3,8 +3,8 @@ import {
   type StreamTransport,
   type StreamTransportOptions,
   type TlsOptions,
-} from '../../../src/entries/transport/tcp.js';
-import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
+} from '../../../src/entries/transport/tcp.ts';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.ts';
 
 /** The transports that the attacked cluster can use. `tls` is TCP with mutual TLS. */
 export const TRANSPORTS = ['tcp', 'tls', 'websocket'] as const;

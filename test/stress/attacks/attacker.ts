@@ -1,10 +1,10 @@
 import type { ConnectionOptions } from 'node:tls';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { systemClock } from '../../../src/entries/core.js';
-import { Random } from '../fuzz/random.js';
-import { frame, helloFrame } from '../../io/transport/stream-bench.js';
-import { dialTcp, dialTls, dialWebSocket, type AttackSocket } from './attack-socket.js';
-import type { TransportName } from './attacked-transport.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { systemClock } from '../../../src/entries/core.ts';
+import { Random } from '../fuzz/random.ts';
+import { frame, helloFrame } from '../../io/transport/stream-bench.ts';
+import { dialTcp, dialTls, dialWebSocket, type AttackSocket } from './attack-socket.ts';
+import type { TransportName } from './attacked-transport.ts';
 
 const codec = messagePackCodec();
 

@@ -1,14 +1,14 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { systemClock } from '../../../src/entries/core.js';
-import { openRequests } from '../../../src/entries/host.js';
-import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
-import { untilRefused } from '../../io/transport/stream-bench.js';
-import { spinUntil } from '../../support/until.js';
-import { openTransport, type TransportChoice, type TransportName } from './attacked-transport.js';
-import { Attacker } from './attacker.js';
-import { attacksOn } from './attacks.js';
-import { AttackCertificates } from './certificates.js';
-import { frameAttacks } from './frame-attacks.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import { openRequests } from '../../../src/entries/host.ts';
+import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';
+import { untilRefused } from '../../io/transport/stream-bench.ts';
+import { spinUntil } from '../../support/until.ts';
+import { openTransport, type TransportChoice, type TransportName } from './attacked-transport.ts';
+import { Attacker } from './attacker.ts';
+import { attacksOn } from './attacks.ts';
+import { AttackCertificates } from './certificates.ts';
+import { frameAttacks } from './frame-attacks.ts';
 
 const certificates = await AttackCertificates.create();
 

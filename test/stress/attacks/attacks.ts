@@ -1,8 +1,8 @@
-import type { TransportName } from './attacked-transport.js';
-import { frameAttacks } from './frame-attacks.js';
-import type { Attack } from './tactics.js';
-import { tlsAttacks } from './tls-attacks.js';
-import { webSocketAttacks } from './websocket-attacks.js';
+import type { TransportName } from './attacked-transport.ts';
+import { frameAttacks } from './frame-attacks.ts';
+import type { Attack } from './tactics.ts';
+import { tlsAttacks } from './tls-attacks.ts';
+import { webSocketAttacks } from './websocket-attacks.ts';
 
 const TRANSPORT_ATTACKS: Readonly<Record<TransportName, Readonly<Record<string, Attack>>>> = {
   tcp: {},

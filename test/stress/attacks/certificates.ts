@@ -1,5 +1,5 @@
-import { Authority, type Identity } from '../../io/transport/certificates.js';
-import { idsOf } from './attacker.js';
+import { Authority, type Identity } from '../../io/transport/certificates.ts';
+import { idsOf } from './attacker.ts';
 
 /** Issues certificates for the nodes of the attacked cluster and for the attackers. */
 export class AttackCertificates {

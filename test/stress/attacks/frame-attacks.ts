@@ -1,8 +1,8 @@
-import { raftCodec } from '../../../src/entries/raft.js';
-import { raftMessage } from '../fuzz/raft-messages.js';
-import { anyValue } from '../fuzz/values.js';
-import { frame, helloFrame } from '../../io/transport/stream-bench.js';
-import { channelName, message, sleep, type Attacker } from './attacker.js';
+import { raftCodec } from '../../../src/entries/raft.ts';
+import { raftMessage } from '../fuzz/raft-messages.ts';
+import { anyValue } from '../fuzz/values.ts';
+import { frame, helloFrame } from '../../io/transport/stream-bench.ts';
+import { channelName, message, sleep, type Attacker } from './attacker.ts';
 import {
   repeatedly,
   bytewise,
@@ -15,7 +15,7 @@ import {
   slowly,
   times,
   type Attack,
-} from './tactics.js';
+} from './tactics.ts';
 
 const raft = raftCodec();
 /** The first 1 MiB of an 8 MiB frame. */

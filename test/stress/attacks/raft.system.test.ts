@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { raftCodec, RaftNode, type RaftMessage } from '../../../src/entries/raft.js';
-import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
-import { frame, helloFrame, StreamBench, tcp, type RawConnection } from '../../io/transport/stream-bench.js';
-import { line, Notebook, startCluster, WatchedJournal } from '../../replication/raft/node-cluster.js';
-import { spinUntil } from '../../support/until.js';
-import { channelName } from './attacker.js';
+import { raftCodec, RaftNode, type RaftMessage } from '../../../src/entries/raft.ts';
+import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';
+import { frame, helloFrame, StreamBench, tcp, type RawConnection } from '../../io/transport/stream-bench.ts';
+import { line, Notebook, startCluster, WatchedJournal } from '../../replication/raft/node-cluster.ts';
+import { spinUntil } from '../../support/until.ts';
+import { channelName } from './attacker.ts';
 
 const codec = raftCodec();
 const bench = new StreamBench(tcp);

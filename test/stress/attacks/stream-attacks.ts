@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { systemClock, type Transport } from '../../../src/entries/core.js';
-import { openRequests } from '../../../src/entries/host.js';
-import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { systemClock, type Transport } from '../../../src/entries/core.ts';
+import { openRequests } from '../../../src/entries/host.ts';
+import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';
 import {
   wrapRawSocket,
   controlFramesIn,
@@ -15,9 +15,9 @@ import {
   type RawConnection,
   type StreamKind,
   type StreamOptions,
-} from '../../io/transport/stream-bench.js';
-import { watch } from '../../io/transport/transport-suite.js';
-import { spinUntil } from '../../support/until.js';
+} from '../../io/transport/stream-bench.ts';
+import { watch } from '../../io/transport/transport-suite.ts';
+import { spinUntil } from '../../support/until.ts';
 
 const codec = messagePackCodec();
 const SECRET = 'a secret of more than sixteen bytes';

@@ -1,8 +1,8 @@
-import { isThorough } from '../../support/budget.js';
-import { Authority } from '../../io/transport/certificates.js';
-import { tcp, tls } from '../../io/transport/stream-bench.js';
-import { ws, wss } from '../../io/transport/websocket-kinds.js';
-import { attackSuite } from './stream-attacks.js';
+import { isThorough } from '../../support/budget.ts';
+import { Authority } from '../../io/transport/certificates.ts';
+import { tcp, tls } from '../../io/transport/stream-bench.ts';
+import { ws, wss } from '../../io/transport/websocket-kinds.ts';
+import { attackSuite } from './stream-attacks.ts';
 
 const authority = await Authority.create('an authority');
 

@@ -1,5 +1,5 @@
-import type { AttackSocket } from './attack-socket.js';
-import { sleep, type Attacker } from './attacker.js';
+import type { AttackSocket } from './attack-socket.ts';
+import { sleep, type Attacker } from './attacker.ts';
 
 /** Runs until the attacker is stopped. */
 export type Attack = (attacker: Attacker) => Promise<void>;

@@ -1,4 +1,4 @@
-import type { CommittedCommand, StateMachine } from '../../../src/entries/host.js';
+import type { CommittedCommand, StateMachine } from '../../../src/entries/host.ts';
 
 /** A constant-size state machine that counts commands and returns the count. */
 export class Tally implements StateMachine<number> {

@@ -1,5 +1,5 @@
-import { helloFrame } from '../../io/transport/stream-bench.js';
-import type { Attacker } from './attacker.js';
+import { helloFrame } from '../../io/transport/stream-bench.ts';
+import type { Attacker } from './attacker.ts';
 import {
   repeatedly,
   bytewise,
@@ -12,7 +12,7 @@ import {
   times,
   type Attack,
   type Dial,
-} from './tactics.js';
+} from './tactics.ts';
 
 /** A TLS record header followed by the first half of a ClientHello (RFC 8446, section 4.1.2). */
 function halfAClientHello({ random }: Attacker): Uint8Array {

@@ -1,4 +1,4 @@
-import { helloFrame } from '../../io/transport/stream-bench.js';
+import { helloFrame } from '../../io/transport/stream-bench.ts';
 import {
   repeatedly,
   bytewise,
@@ -11,7 +11,7 @@ import {
   times,
   type Attack,
   type Dial,
-} from './tactics.js';
+} from './tactics.ts';
 
 const KEY = 'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==';
 const HEADERS = ['Host: a', 'Connection: Upgrade', 'Upgrade: websocket', 'Sec-WebSocket-Version: 13', KEY];

@@ -11,10 +11,10 @@ import {
   type LockOptions,
   type StoreEngine,
 } from 'quorate/coordination';
-import { unlessAborted } from '../../../src/base/waiting/index.js';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { clientOf } from '../../services/coordination/owners.js';
-import { Traffic } from '../traffic/harness.js';
+import { unlessAborted } from '../../../src/base/waiting/index.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { clientOf } from '../../services/coordination/owners.ts';
+import { Traffic } from '../traffic/harness.ts';
 
 const ROUND_TRIP_MS = 5;
 const WORK_MS = 20;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { budget } from '../../support/budget.js';
-import { contend, RECIPES, semaphoreOf, surviveFault, type LinkFault } from './lock-scenarios.js';
+import { budget } from '../../support/budget.ts';
+import { contend, RECIPES, semaphoreOf, surviveFault, type LinkFault } from './lock-scenarios.ts';
 
 const durationMs = budget(1000, 10_000);
 

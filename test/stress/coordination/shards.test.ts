@@ -1,10 +1,10 @@
 import { createStore, unavailableError, type StoreEngine } from 'quorate/coordination';
 import { openShards, type Shards, type ShardsOptions } from 'quorate/shards';
 import { describe, expect, it } from 'vitest';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { clientOf } from '../../services/coordination/owners.js';
-import { budget } from '../../support/budget.js';
-import { CALL_DURATIONS, Traffic } from '../traffic/harness.js';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import { clientOf } from '../../services/coordination/owners.ts';
+import { budget } from '../../support/budget.ts';
+import { CALL_DURATIONS, Traffic } from '../traffic/harness.ts';
 
 const SHARE = 5;
 

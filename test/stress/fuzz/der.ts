@@ -1,4 +1,4 @@
-import { concatenate } from './mutate.js';
+import { concatenate } from './mutate.ts';
 
 /** A minimal encoder for DER, the ASN.1 encoding of certificates (X.690). */
 

@@ -1,11 +1,11 @@
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { budget, FIRST_SEED } from '../../support/budget.js';
-import { Corpus, readInput } from './corpus.js';
-import { minimise } from './minimise.js';
-import { fuzzBlock, Inputs, tryInput } from './run.js';
-import { ensure, type Target } from './target.js';
-import { targets } from './targets/index.js';
+import { budget, FIRST_SEED } from '../../support/budget.ts';
+import { Corpus, readInput } from './corpus.ts';
+import { minimise } from './minimise.ts';
+import { fuzzBlock, Inputs, tryInput } from './run.ts';
+import { ensure, type Target } from './target.ts';
+import { targets } from './targets/index.ts';
 
 const corpus = new Corpus(fileURLToPath(new URL('kept', import.meta.url)));
 /** The number of inputs per decoder. `npm run fuzz` tries a million. */

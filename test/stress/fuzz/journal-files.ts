@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import type { JournalRecord } from '../../../src/entries/core.js';
-import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { newMetadata, readMetadata, writeMetadata } from '../../../src/io/storage/file/metadata.js';
-import { DIRECTORY, MemoryFiles } from './memory-files.js';
+import type { JournalRecord } from '../../../src/entries/core.ts';
+import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { newMetadata, readMetadata, writeMetadata } from '../../../src/io/storage/file/metadata.ts';
+import { DIRECTORY, MemoryFiles } from './memory-files.ts';
 
 export const SEGMENT = 'segment-0000000000000000';
 export const CHECKPOINT = 'checkpoint-0000000001-g';

@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path';
-import type { FileLayer, OpenFile, OpenMode } from '../../../src/entries/storage/file.js';
+import type { FileLayer, OpenFile, OpenMode } from '../../../src/entries/storage/file.ts';
 
 /** A fast in-memory file layer for one directory, without fault injection or data loss. */
 export class MemoryFiles implements FileLayer {

@@ -1,6 +1,6 @@
-import { concatenate } from './mutate.js';
-import { tryInput } from './run.js';
-import type { Target } from './target.js';
+import { concatenate } from './mutate.ts';
+import { tryInput } from './run.ts';
+import type { Target } from './target.ts';
 
 /** The maximum number of candidates tried while shrinking an input. */
 const MAX_TRIES = 20_000;

@@ -1,8 +1,8 @@
-import type { Member, Membership } from '../../../src/entries/host.js';
-import { compareBallots, type Ballot } from '../../../src/replication/paxos/ballot.js';
-import type { LogEntry, Vote } from '../../../src/replication/paxos/multi-paxos/entry.js';
-import type { MultiPaxosMessage } from '../../../src/replication/paxos/multi-paxos/messages.js';
-import type { Random } from './random.js';
+import type { Member, Membership } from '../../../src/entries/host.ts';
+import { compareBallots, type Ballot } from '../../../src/replication/paxos/ballot.ts';
+import type { LogEntry, Vote } from '../../../src/replication/paxos/multi-paxos/entry.ts';
+import type { MultiPaxosMessage } from '../../../src/replication/paxos/multi-paxos/messages.ts';
+import type { Random } from './random.ts';
 
 /** Generates a valid Multi-Paxos message. Ballots and indexes are sometimes small, so that they collide. */
 export function multiPaxosMessage(random: Random, count: () => number = () => random.count()): MultiPaxosMessage {

@@ -1,4 +1,4 @@
-import type { Random } from './random.js';
+import type { Random } from './random.ts';
 
 /** Bytes that are significant to some decoder: lengths, MessagePack type bytes, digits and separators. */
 const INTERESTING = [

@@ -1,6 +1,6 @@
-import type { PrimaryBackupMessage } from '../../../src/entries/primary-backup.js';
-import type { Random } from './random.js';
-import { logMessage } from './zab-messages.js';
+import type { PrimaryBackupMessage } from '../../../src/entries/primary-backup.ts';
+import type { Random } from './random.ts';
+import { logMessage } from './zab-messages.ts';
 
 /** A message that a primary or a backup may send. */
 export function primaryBackupMessage(random: Random, count: () => number = () => random.count()): PrimaryBackupMessage {

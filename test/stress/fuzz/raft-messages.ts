@@ -1,6 +1,6 @@
-import type { Member } from '../../../src/entries/host.js';
-import type { Configuration, Entry, RaftMessage } from '../../../src/entries/raft.js';
-import type { Random } from './random.js';
+import type { Member } from '../../../src/entries/host.ts';
+import type { Configuration, Entry, RaftMessage } from '../../../src/entries/raft.ts';
+import type { Random } from './random.ts';
 
 /** Generates a valid Raft message. Terms and indexes are sometimes small, so that they collide. */
 export function raftMessage(random: Random, count: () => number = () => random.count()): RaftMessage {

@@ -1,6 +1,6 @@
-import type { Ballot, RegisterMessage, RegisterRecord } from '../../../src/entries/paxos/core.js';
-import type { Random } from './random.js';
-import { anyValue } from './values.js';
+import type { Ballot, RegisterMessage, RegisterRecord } from '../../../src/entries/paxos/core.ts';
+import type { Random } from './random.ts';
+import { anyValue } from './values.ts';
 
 const KEYS = ['k', 'l', 'm'];
 type Count = () => number;

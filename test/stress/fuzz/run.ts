@@ -1,6 +1,6 @@
-import { mutate } from './mutate.js';
-import { Random } from './random.js';
-import type { Target, Verdict } from './target.js';
+import { mutate } from './mutate.ts';
+import { Random } from './random.ts';
+import type { Target, Verdict } from './target.ts';
 
 /**
  * The generous timeout for one input in `npm run fuzz`, in milliseconds. Tests have no timeout, since they may run on a

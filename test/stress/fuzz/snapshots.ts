@@ -1,6 +1,6 @@
-import type { HeaderCodec } from '../../../src/replication/log/snapshot-header.js';
-import { concatenate } from './mutate.js';
-import { assertRefusal, tryDecode, ensure, ensureSame, type Verdict } from './target.js';
+import type { HeaderCodec } from '../../../src/replication/log/snapshot-header.ts';
+import { concatenate } from './mutate.ts';
+import { assertRefusal, tryDecode, ensure, ensureSame, type Verdict } from './target.ts';
 
 const CHUNK_BYTES = 16;
 

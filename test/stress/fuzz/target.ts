@@ -1,6 +1,6 @@
-import { isQuorateError } from '../../../src/entries/core.js';
-import { findDifference } from '../../../src/tools/testing/compare.js';
-import type { Random } from './random.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { findDifference } from '../../../src/tools/testing/compare.ts';
+import type { Random } from './random.ts';
 
 /** Whether a decoder accepted an input, or rejected it in the documented way. */
 export type Verdict = 'accepted' | 'rejected';

@@ -1,6 +1,6 @@
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import type { Random } from './random.js';
-import { tryDecode } from './target.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import type { Random } from './random.ts';
+import { tryDecode } from './target.ts';
 
 const codec = messagePackCodec();
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];

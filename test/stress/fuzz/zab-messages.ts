@@ -1,7 +1,7 @@
-import type { ZabMessage } from '../../../src/entries/zab.js';
-import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
-import { raftMessage } from './raft-messages.js';
-import type { Random } from './random.js';
+import type { ZabMessage } from '../../../src/entries/zab.ts';
+import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.ts';
+import { raftMessage } from './raft-messages.ts';
+import type { Random } from './random.ts';
 
 /** A message that a Zab server may send. */
 export function zabMessage(random: Random, count: () => number = () => random.count()): ZabMessage {

@@ -1,6 +1,6 @@
-import { budget } from '../../support/budget.js';
-import { CALL_DURATIONS, FAULTS } from '../traffic/harness.js';
-import { groupSuite } from './scenarios.js';
+import { budget } from '../../support/budget.ts';
+import { CALL_DURATIONS, FAULTS } from '../traffic/harness.ts';
+import { groupSuite } from './scenarios.ts';
 
 groupSuite(
   budget([2], [2, 10]).flatMap((consumers) =>

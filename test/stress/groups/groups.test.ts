@@ -1,3 +1,3 @@
-import { groupSuite } from './scenarios.js';
+import { groupSuite } from './scenarios.ts';
 
 groupSuite([{ handlerMs: 100, consumers: 2 }], ['hangs']);

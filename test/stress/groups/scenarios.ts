@@ -1,7 +1,7 @@
 /** Measures the useful work of a consumer group in virtual time. */
 import { memoryStreams, type Consumer } from 'quorate/stream';
 import { describe, expect, it } from 'vitest';
-import { Traffic, type Fault } from '../traffic/harness.js';
+import { Traffic, type Fault } from '../traffic/harness.ts';
 
 export interface Scale {
   /** The mean duration of a handler. */

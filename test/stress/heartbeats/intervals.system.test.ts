@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Clock } from '../../../src/entries/core.js';
-import { Bertier, ChenNfdE, LogisticPhi } from '../../../src/entries/detector.js';
-import { Heartbeats, type HeartbeatsOptions } from '../../../src/entries/detector/heartbeats.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import type { Clock } from '../../../src/entries/core.ts';
+import { Bertier, ChenNfdE, LogisticPhi } from '../../../src/entries/detector.ts';
+import { Heartbeats, type HeartbeatsOptions } from '../../../src/entries/detector/heartbeats.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 
 type Options = Partial<HeartbeatsOptions>;
 

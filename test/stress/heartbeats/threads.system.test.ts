@@ -1,8 +1,8 @@
 import { Worker } from 'node:worker_threads';
 import { expect, it, onTestFinished } from 'vitest';
-import { Heartbeats } from '../../../src/entries/detector/heartbeats.js';
-import { openPortTransport } from '../../../src/entries/transport/worker.js';
-import { bundledForTests } from '../../e2e/process/bundle.js';
+import { Heartbeats } from '../../../src/entries/detector/heartbeats.ts';
+import { openPortTransport } from '../../../src/entries/transport/worker.ts';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
 
 const program = bundledForTests(['test/stress/heartbeats/beating-thread.ts']);
 

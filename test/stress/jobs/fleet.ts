@@ -2,7 +2,7 @@
 import { QuorateError } from 'quorate/core';
 import { Jobs, type JobEngine, type Queue } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
-import { Traffic } from '../traffic/harness.js';
+import { Traffic } from '../traffic/harness.ts';
 
 /**
  * `slow`: the link has fifty times the latency. `lossy`: it loses a fifth of the responses. `one-way`: it loses all

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { isThorough } from '../../support/budget.js';
-import { CALL_DURATIONS } from '../traffic/harness.js';
-import { FAULTS, Fleet } from './fleet.js';
+import { isThorough } from '../../support/budget.ts';
+import { CALL_DURATIONS } from '../traffic/harness.ts';
+import { FAULTS, Fleet } from './fleet.ts';
 
 const grid = CALL_DURATIONS.flatMap((jobMs) =>
   (isThorough ? [2, 10] : [2]).flatMap((workers) => [0, 20].map((prefetch) => ({ jobMs, workers, prefetch }))),

@@ -3,10 +3,10 @@ import { JournalError } from 'quorate/storage/file';
 import { MemoryJournal } from 'quorate/storage/memory';
 import type { CustomTransport } from 'quorate/transport/custom';
 import { describe, expect, vi } from 'vitest';
-import { snapshotAtOnce } from '../../../src/replication/log/node-internals.js';
-import { StressNetwork } from '../network.js';
-import type { LogCluster, Setup } from './cluster.js';
-import { NODES, type Subject } from './subjects.js';
+import { snapshotAtOnce } from '../../../src/replication/log/node-internals.ts';
+import { StressNetwork } from '../network.ts';
+import type { LogCluster, Setup } from './cluster.ts';
+import { NODES, type Subject } from './subjects.ts';
 
 const TRICKLE = { bytes: 10, everyMs: 200 };
 

@@ -8,9 +8,9 @@ import { RaftNode } from 'quorate/raft';
 import { MemoryJournal, MemoryStore } from 'quorate/storage/memory';
 import { VirtualClock } from 'quorate/testing';
 import { ZabNode } from 'quorate/zab';
-import { StressNetwork, type NetworkConditions } from '../network.js';
-import { CORE_NODES } from './core-node.js';
-import { noCosts, type Costs } from './costs.js';
+import { StressNetwork, type NetworkConditions } from '../network.ts';
+import { CORE_NODES } from './core-node.ts';
+import { noCosts, type Costs } from './costs.ts';
 
 const NODES = { Raft: RaftNode, 'Multi-Paxos': MultiPaxosNode, Zab: ZabNode, 'primary-backup': PrimaryBackupNode };
 export type Protocol = keyof typeof NODES | keyof typeof CORE_NODES;

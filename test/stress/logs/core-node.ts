@@ -3,9 +3,9 @@ import { buffer } from 'node:stream/consumers';
 import { vi } from 'vitest';
 import type { MembershipChange } from 'quorate/host';
 import type { RaftNodeOptions } from 'quorate/raft';
-import { Host, type Application, type HostOptions } from '../../../examples/core-host/host.js';
-import { PaxosHost } from '../../../examples/core-host/paxos-host.js';
-import { RaftHost } from '../../../examples/core-host/raft-host.js';
+import { Host, type Application, type HostOptions } from '../../../examples/core-host/host.ts';
+import { PaxosHost } from '../../../examples/core-host/paxos-host.ts';
+import { RaftHost } from '../../../examples/core-host/raft-host.ts';
 
 interface DigestMachine {
   apply(commands: { data: Uint8Array }[]): Promise<number[]>;

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { isQuorateError, seededRandom } from 'quorate/core';
 import { MemoryJournal, MemoryStore } from 'quorate/storage/memory';
 import { VirtualClock } from 'quorate/testing';
-import { PaxosHost } from '../../../examples/core-host/paxos-host.js';
-import { RaftHost } from '../../../examples/core-host/raft-host.js';
-import { seedsFor } from '../../support/budget.js';
-import { StressNetwork, type NetworkConditions } from '../network.js';
-import { LOSSLESS } from './scenarios.js';
-import { CORES } from './subjects.js';
+import { PaxosHost } from '../../../examples/core-host/paxos-host.ts';
+import { RaftHost } from '../../../examples/core-host/raft-host.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { StressNetwork, type NetworkConditions } from '../network.ts';
+import { LOSSLESS } from './scenarios.ts';
+import { CORES } from './subjects.ts';
 
 it.each(['main', 'disk', 'host', 'raft-host', 'paxos-host'])(
   'the guide shows the %s.ts that these tests run',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { excesses, noCosts } from './costs.js';
+import { excesses, noCosts } from './costs.ts';
 
 it.each([
   [1000, 3200, []],

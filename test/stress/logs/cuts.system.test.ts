@@ -1,8 +1,8 @@
 import { describe, expect } from 'vitest';
 import { seededRandom } from 'quorate/core';
-import { budget, FIRST_SEED } from '../../support/budget.js';
-import { LIGHT_LOAD } from './scenarios.js';
-import { SUBJECTS, type Subject } from './subjects.js';
+import { budget, FIRST_SEED } from '../../support/budget.ts';
+import { LIGHT_LOAD } from './scenarios.ts';
+import { SUBJECTS, type Subject } from './subjects.ts';
 
 /** A direction between two members, by their position. Member 0 is the first leader. */
 type Direction = readonly [from: number, to: number];

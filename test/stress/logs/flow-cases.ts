@@ -1,7 +1,7 @@
 /** The scenarios that the quick tests run with the load on the leader, and the system tests with it on the followers. */
 import { expect } from 'vitest';
-import { HALF_LOADS, LIGHT_LOAD, SHORT_LOG, utilization, WAN } from './scenarios.js';
-import type { Subject } from './subjects.js';
+import { HALF_LOADS, LIGHT_LOAD, SHORT_LOG, utilization, WAN } from './scenarios.ts';
+import type { Subject } from './subjects.ts';
 
 export function slowLinkCases({ it, open }: Subject): void {
   const withSnapshot = { ...WAN, snapshotMb: 12, options: SHORT_LOG };

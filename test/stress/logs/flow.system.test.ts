@@ -1,8 +1,8 @@
 import { describe, expect } from 'vitest';
-import { budget } from '../../support/budget.js';
-import type { Setup } from './cluster.js';
-import { HALF_LOADS, LIGHT_LOAD, LOSSLESS, SHORT_LOG, utilization, WAN } from './scenarios.js';
-import { SUBJECTS } from './subjects.js';
+import { budget } from '../../support/budget.ts';
+import type { Setup } from './cluster.ts';
+import { HALF_LOADS, LIGHT_LOAD, LOSSLESS, SHORT_LOG, utilization, WAN } from './scenarios.ts';
+import { SUBJECTS } from './subjects.ts';
 
 const snapshotMb = budget(30, 200);
 const steady = HALF_LOADS['steady commands'];

@@ -1,5 +1,5 @@
 import { describe } from 'vitest';
-import { slowLinkCases } from './flow-cases.js';
-import { NODES } from './subjects.js';
+import { slowLinkCases } from './flow-cases.ts';
+import { NODES } from './subjects.ts';
 
 describe.each(NODES)('%s on a slow link', (_, subject) => slowLinkCases(subject));

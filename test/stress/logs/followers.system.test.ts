@@ -1,8 +1,8 @@
 import { describe, expect } from 'vitest';
-import type { Load, Setup } from './cluster.js';
-import { outageCases, slowLinkCases } from './flow-cases.js';
-import { WAN } from './scenarios.js';
-import { FORWARDING } from './subjects.js';
+import type { Load, Setup } from './cluster.ts';
+import { outageCases, slowLinkCases } from './flow-cases.ts';
+import { WAN } from './scenarios.ts';
+import { FORWARDING } from './subjects.ts';
 
 const BURSTS = {
   '8 MB on a slow link': [WAN, { bytes: 100_000, count: 80 }],

@@ -1,8 +1,8 @@
 /** Members that are slow, new or restarted, and loads of small commands. Most checks are the comparison of costs. */
 import { describe, expect, vi } from 'vitest';
-import type { LogCluster } from './cluster.js';
-import { LIGHT_LOAD, LOSSLESS, WAN } from './scenarios.js';
-import { CORES, NODES, type Subject } from './subjects.js';
+import type { LogCluster } from './cluster.ts';
+import { LIGHT_LOAD, LOSSLESS, WAN } from './scenarios.ts';
+import { CORES, NODES, type Subject } from './subjects.ts';
 
 const MIB = 1 << 20;
 const REORDERING = { roundTripMs: 20, jitterMs: 6, readMs: 1 };

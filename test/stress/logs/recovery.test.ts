@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { LogCluster } from './cluster.js';
-import { outageCases } from './flow-cases.js';
-import { NODES } from './subjects.js';
+import { LogCluster } from './cluster.ts';
+import { outageCases } from './flow-cases.ts';
+import { NODES } from './subjects.ts';
 
 describe.each(NODES.filter(([title]) => title !== 'primary-backup'))('%s', (_, subject) => outageCases(subject));
 

@@ -1,5 +1,5 @@
 /** The networks and loads that the stress tests of the replicated logs share. */
-import type { Load, Setup } from './cluster.js';
+import type { Load, Setup } from './cluster.ts';
 
 export const WAN = { mbitPerSecond: 20, roundTripMs: 150 } satisfies Setup;
 

@@ -1,7 +1,7 @@
 /** Runs each scenario on Raft and on Multi-Paxos in one test, which fails if their costs are far apart. */
 import { expect, it, vi } from 'vitest';
-import { LogCluster, type Protocol, type Setup } from './cluster.js';
-import { excesses, noCosts, type Costs } from './costs.js';
+import { LogCluster, type Protocol, type Setup } from './cluster.ts';
+import { excesses, noCosts, type Costs } from './costs.ts';
 
 export interface Subject {
   readonly protocols: readonly Protocol[];

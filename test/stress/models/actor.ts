@@ -1,4 +1,4 @@
-import { BaseMachine, type NodeId } from '../../../src/entries/core.js';
+import { BaseMachine, type NodeId } from '../../../src/entries/core.ts';
 
 /** Sends a message during an actor's step. */
 export type Send<Message> = (to: NodeId, message: Message) => void;

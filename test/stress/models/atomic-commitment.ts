@@ -1,4 +1,4 @@
-import { always, sometimes, type Model } from '../../../src/entries/testing.js';
+import { always, sometimes, type Model } from '../../../src/entries/testing.ts';
 
 type Decision = 'commit' | 'abort';
 

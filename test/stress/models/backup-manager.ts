@@ -1,4 +1,4 @@
-import { always, sometimes, type Model } from '../../../src/entries/testing.js';
+import { always, sometimes, type Model } from '../../../src/entries/testing.ts';
 
 type ResourceManager = 'working' | 'prepared' | 'committed' | 'aborted' | 'failed';
 /** A transaction manager's next step: it chooses, acts, and may then fail, which hides its decision. */

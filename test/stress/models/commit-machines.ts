@@ -1,6 +1,6 @@
-import type { Effects, Input, Machine, NodeId } from '../../../src/entries/core.js';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.js';
-import type { AnyCommitProtocol, CommitCommand, CommitOutput } from '../../../src/entries/transaction/commit.js';
+import type { Effects, Input, Machine, NodeId } from '../../../src/entries/core.ts';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.ts';
+import type { AnyCommitProtocol, CommitCommand, CommitOutput } from '../../../src/entries/transaction/commit.ts';
 
 /** The state of the transaction's work at a resource. It starts unprepared. */
 export type Work = 'open' | 'read' | 'prepared' | 'committed' | 'aborted';

@@ -4,18 +4,18 @@ import {
   type ExploreOptions,
   type ExploreResult,
   type Model,
-} from '../../../src/entries/testing.js';
-import { membershipModel, twoSuspicions } from '../../replication/membership/explorer-model.js';
-import { atomicCommitment } from './atomic-commitment.js';
-import { backupManager } from './backup-manager.js';
-import { multiPaxos } from './multi-paxos.js';
-import { paxosCommitMachines } from './paxos-commit-machines.js';
-import { paxosCommit, type PaxosCommitBug } from './paxos-commit.js';
-import { paxosMachines } from './paxos-machines.js';
-import { paxosRegister } from './paxos-register.js';
-import { acceptorsSymmetry, paxos, type PaxosBug, type PaxosState } from './paxos.js';
-import { pingPong } from './ping-pong.js';
-import { primaryBackupModels } from './primary-backup-models.js';
+} from '../../../src/entries/testing.ts';
+import { membershipModel, twoSuspicions } from '../../replication/membership/explorer-model.ts';
+import { atomicCommitment } from './atomic-commitment.ts';
+import { backupManager } from './backup-manager.ts';
+import { multiPaxos } from './multi-paxos.ts';
+import { paxosCommitMachines } from './paxos-commit-machines.ts';
+import { paxosCommit, type PaxosCommitBug } from './paxos-commit.ts';
+import { paxosMachines } from './paxos-machines.ts';
+import { paxosRegister } from './paxos-register.ts';
+import { acceptorsSymmetry, paxos, type PaxosBug, type PaxosState } from './paxos.ts';
+import { pingPong } from './ping-pong.ts';
+import { primaryBackupModels } from './primary-backup-models.ts';
 import {
   adding,
   changing,
@@ -26,12 +26,12 @@ import {
   serversSymmetry,
   type ExploredRaft,
   type RaftModel,
-} from './raft.js';
-import { registers } from './registers.js';
-import { clientsSymmetry, singleCopyRegister } from './register.js';
-import { transactionCommit } from './transaction-commit.js';
-import { managersSymmetry, twoPhaseCommit } from './two-phase-commit.js';
-import { zabModels } from './zab/index.js';
+} from './raft.ts';
+import { registers } from './registers.ts';
+import { clientsSymmetry, singleCopyRegister } from './register.ts';
+import { transactionCommit } from './transaction-commit.ts';
+import { managersSymmetry, twoPhaseCommit } from './two-phase-commit.ts';
+import { zabModels } from './zab/index.ts';
 
 /** A model that can be explored by its name. */
 export interface NamedModel {

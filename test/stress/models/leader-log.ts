@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import type { LeaderLogCommand, LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
-import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
-import type { Entry } from '../../../src/replication/consensus/leader-log/entry.js';
-import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
-import { normalizeWindow } from './send-window.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import type { LeaderLogCommand, LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
+import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.ts';
+import type { Entry } from '../../../src/replication/consensus/leader-log/entry.ts';
+import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.ts';
+import { normalizeWindow } from './send-window.ts';
 
 /* Helpers shared by the models of all protocols built on `consensus/leader-log`. */
 

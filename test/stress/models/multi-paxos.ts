@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.js';
-import type * as Paxos from '../../../src/entries/paxos/core.js';
-import * as paxosModule from '../../../src/entries/paxos/core.js';
-import { normalizeWindow } from './send-window.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.ts';
+import type * as Paxos from '../../../src/entries/paxos/core.ts';
+import * as paxosModule from '../../../src/entries/paxos/core.ts';
+import { normalizeWindow } from './send-window.ts';
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredMultiPaxos = Pick<typeof Paxos, 'createMultiPaxos' | 'initialMultiPaxosState' | 'replayMultiPaxos'>;

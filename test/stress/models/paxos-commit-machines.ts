@@ -1,10 +1,10 @@
-import type { Input, NodeId } from '../../../src/entries/core.js';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.js';
-import type { CommitDecision, Vote } from '../../../src/services/transaction/commit/participant.js';
-import type { CommitCommand, CommitOutput } from '../../../src/services/transaction/commit/protocol.js';
-import type { PaxosCommitMessage, PaxosCommitRecord } from '../../../src/services/transaction/paxos-commit/messages.js';
-import type { PaxosCommitState } from '../../../src/services/transaction/paxos-commit/state.js';
-import * as paxosCommitModule from '../../../src/services/transaction/paxos-commit/protocol.js';
+import type { Input, NodeId } from '../../../src/entries/core.ts';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.ts';
+import type { CommitDecision, Vote } from '../../../src/services/transaction/commit/participant.ts';
+import type { CommitCommand, CommitOutput } from '../../../src/services/transaction/commit/protocol.ts';
+import type { PaxosCommitMessage, PaxosCommitRecord } from '../../../src/services/transaction/paxos-commit/messages.ts';
+import type { PaxosCommitState } from '../../../src/services/transaction/paxos-commit/state.ts';
+import * as paxosCommitModule from '../../../src/services/transaction/paxos-commit/protocol.ts';
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredPaxosCommit = Pick<typeof paxosCommitModule, 'paxosCommit'>;

@@ -1,5 +1,5 @@
-import { always, sometimes, type Model } from '../../../src/entries/testing.js';
-import { majorities } from './paxos.js';
+import { always, sometimes, type Model } from '../../../src/entries/testing.ts';
+import { majorities } from './paxos.ts';
 
 /**
  * A bug that can be planted in {@link paxosCommit}. `ignoreAccepted`: the leader proposes "aborted" though an acceptor

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { compareValues } from '../../../src/tools/testing/explorer/compare.js';
-import type { Actor, Send } from './actor.js';
-import { register, type RegisterMessage, type RegisterModel } from './register.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { compareValues } from '../../../src/tools/testing/explorer/compare.ts';
+import type { Actor, Send } from './actor.ts';
+import { register, type RegisterMessage, type RegisterModel } from './register.ts';
 
 type Ballot = readonly [round: number, leader: NodeId];
 type Proposal = readonly [request: number, client: NodeId, value: string];

@@ -1,4 +1,4 @@
-import { always, sometimes, type Model, type Symmetry } from '../../../src/entries/testing.js';
+import { always, sometimes, type Model, type Symmetry } from '../../../src/entries/testing.ts';
 
 /** A bug that can be planted in {@link paxos}. Both are classic bugs that need more than two ballots to show. */
 export type PaxosBug = 'lowest' | 'noRaise';

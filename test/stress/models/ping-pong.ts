@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.js';
-import { ActorMachine, type Actor, type ActorState } from './actor.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.ts';
+import { ActorMachine, type Actor, type ActorState } from './actor.ts';
 
 /** A message between the two nodes. */
 export interface PingPongMessage {

@@ -1,8 +1,8 @@
-import { NOTHING, seedRandom, type Effects, type Input, type Machine, type NodeId } from '../../../src/entries/core.js';
-import type * as PrimaryBackup from '../../../src/entries/primary-backup.js';
-import type { Entry, LeaderLogRecord } from '../../../src/replication/consensus/leader-log/entry.js';
-import { normalize } from './leader-log.js';
-import { STORE, type StoreAnswer, type StoreRequest } from './record-store.js';
+import { NOTHING, seedRandom, type Effects, type Input, type Machine, type NodeId } from '../../../src/entries/core.ts';
+import type * as PrimaryBackup from '../../../src/entries/primary-backup.ts';
+import type { Entry, LeaderLogRecord } from '../../../src/replication/consensus/leader-log/entry.ts';
+import { normalize } from './leader-log.ts';
+import { STORE, type StoreAnswer, type StoreRequest } from './record-store.ts';
 
 /*
  * Wraps a `PrimaryBackupMachine` for the explorer, doing the node's work: it forwards requests to the store and runs a

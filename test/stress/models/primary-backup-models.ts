@@ -1,5 +1,5 @@
-import { exploreMachines } from '../../../src/entries/testing.js';
-import { primaryBackup, type PrimaryBackupModelOptions } from './primary-backup.js';
+import { exploreMachines } from '../../../src/entries/testing.ts';
+import { primaryBackup, type PrimaryBackupModelOptions } from './primary-backup.ts';
 
 const SIZES = { timeouts: 'time-outs', storeFaults: 'faults of the store' };
 

@@ -1,11 +1,11 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import type { LostRange, PrimaryBackupState } from '../../../src/entries/primary-backup.js';
-import type { MachinesState } from '../../../src/entries/testing.js';
-import type { Entry } from '../../../src/replication/consensus/leader-log/entry.js';
-import { termAt } from '../../../src/replication/consensus/leader-log/log.js';
-import { FIRST_TERM } from './leader-log.js';
-import type { Allowance, HostMessage, HostOutput, HostState } from './primary-backup-host.js';
-import { STORE, type StoreState } from './record-store.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import type { LostRange, PrimaryBackupState } from '../../../src/entries/primary-backup.ts';
+import type { MachinesState } from '../../../src/entries/testing.ts';
+import type { Entry } from '../../../src/replication/consensus/leader-log/entry.ts';
+import { termAt } from '../../../src/replication/consensus/leader-log/log.ts';
+import { FIRST_TERM } from './leader-log.ts';
+import type { Allowance, HostMessage, HostOutput, HostState } from './primary-backup-host.ts';
+import { STORE, type StoreState } from './record-store.ts';
 
 /** A committed entry. Each epoch has one primary, so index and term identify the entry. */
 interface CommittedEntry {

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import type { PrimaryBackupOptions } from '../../../src/entries/primary-backup.js';
-import * as primaryBackupModule from '../../../src/entries/primary-backup.js';
-import type { MachineModel } from '../../../src/entries/testing.js';
-import { applyAtOnce, describe, bootstrapEntry, renumber, serverIds } from './leader-log.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import type { PrimaryBackupOptions } from '../../../src/entries/primary-backup.ts';
+import * as primaryBackupModule from '../../../src/entries/primary-backup.ts';
+import type { MachineModel } from '../../../src/entries/testing.ts';
+import { applyAtOnce, describe, bootstrapEntry, renumber, serverIds } from './leader-log.ts';
 import {
   Host,
   normalizeHost,
@@ -12,7 +12,7 @@ import {
   type HostOutput,
   type HostRecord,
   type HostState,
-} from './primary-backup-host.js';
+} from './primary-backup-host.ts';
 import {
   GOALS,
   hostsOf,
@@ -21,8 +21,8 @@ import {
   recordOutput,
   type History,
   type World,
-} from './primary-backup-properties.js';
-import { emptyStore, RecordStore, STORE, STORE_DRAWS, type StoreState } from './record-store.js';
+} from './primary-backup-properties.ts';
+import { emptyStore, RecordStore, STORE, STORE_DRAWS, type StoreState } from './record-store.ts';
 
 /**
  * Options for {@link primaryBackup}. Counts are for a whole run, and 0 by default. `n1` tries to become the first

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.js';
-import type * as Raft from '../../../src/entries/raft.js';
-import * as raftModule from '../../../src/entries/raft.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.ts';
+import type * as Raft from '../../../src/entries/raft.ts';
+import * as raftModule from '../../../src/entries/raft.ts';
 import {
   applyAtOnce,
   describe,
@@ -12,7 +12,7 @@ import {
   renumber,
   serverIds,
   sortById,
-} from './leader-log.js';
+} from './leader-log.ts';
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredRaft = Pick<typeof Raft, 'create' | 'initialState' | 'replay'>;

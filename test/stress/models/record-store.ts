@@ -1,5 +1,5 @@
-import { BaseMachine, nextRandom, seedRandom, type NodeId, type RandomState } from '../../../src/entries/core.js';
-import type { EpochRecord, FailoverCommand, FailoverOutput } from '../../../src/entries/primary-backup.js';
+import { BaseMachine, nextRandom, seedRandom, type NodeId, type RandomState } from '../../../src/entries/core.ts';
+import type { EpochRecord, FailoverCommand, FailoverOutput } from '../../../src/entries/primary-backup.ts';
 
 /** The store's name among the nodes of a model. */
 export const STORE = 'store';

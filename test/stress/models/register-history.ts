@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../src/entries/core.js';
+import type { NodeId } from '../../../src/entries/core.ts';
 
 /** An operation on a register, and its result once it is known. */
 export interface RegisterOperation {

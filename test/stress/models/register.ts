@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { always, sometimes, type MachineModel, type Rename } from '../../../src/entries/testing.js';
-import { ActorMachine, type Actor, type ActorState } from './actor.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { always, sometimes, type MachineModel, type Rename } from '../../../src/entries/testing.ts';
+import { ActorMachine, type Actor, type ActorState } from './actor.ts';
 import {
   recordCall,
   isLinearizable,
@@ -8,7 +8,7 @@ import {
   recordReturn,
   type RegisterHistory,
   type RegisterOperation,
-} from './register-history.js';
+} from './register-history.ts';
 
 /** A message between a register's clients and servers. `Internal` is the type of server-to-server messages. */
 export type RegisterMessage<Internal> =

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../src/entries/core.js';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.js';
-import * as paxosModule from '../../../src/entries/paxos/core.js';
-import type * as Paxos from '../../../src/entries/paxos/core.js';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.ts';
+import * as paxosModule from '../../../src/entries/paxos/core.ts';
+import type * as Paxos from '../../../src/entries/paxos/core.ts';
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredRegisters = Pick<typeof Paxos, 'RegisterMachine' | 'initialRegisterState' | 'replayRegister'>;

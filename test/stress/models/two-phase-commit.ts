@@ -1,4 +1,4 @@
-import { always, sometimes, type Model, type Symmetry } from '../../../src/entries/testing.js';
+import { always, sometimes, type Model, type Symmetry } from '../../../src/entries/testing.ts';
 
 type ResourceManager = 'working' | 'prepared' | 'committed' | 'aborted';
 

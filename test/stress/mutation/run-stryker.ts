@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { installPackages } from '../../../scripts/bench/packages.js';
-import { resultsOf, type MutantResult, type StrykerReport } from './report.js';
-import type { Target } from './targets.js';
+import { installPackages } from '../../../scripts/bench/packages.ts';
+import { resultsOf, type MutantResult, type StrykerReport } from './report.ts';
+import type { Target } from './targets.ts';
 
 const PACKAGE = new URL('stryker/', import.meta.url);
 const BIN = fileURLToPath(new URL('node_modules/@stryker-mutator/core/bin/stryker.js', PACKAGE));

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { suiteOfFile, testFiles, type Suite } from '../../support/suites.js';
+import { suiteOfFile, testFiles, type Suite } from '../../support/suites.ts';
 
 /** A source file, or some of its lines, in Stryker's notation: `src/a.ts` or `src/a.ts:10-20`. */
 export type Target = string;

@@ -4,7 +4,7 @@ import { relative, resolve } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { entries } from '../../../scripts/entries.js';
-import { suiteOfFile } from '../../support/suites.js';
+import { suiteOfFile } from '../../support/suites.ts';
 
 const include = JSON.parse(readFileSync(process.env['MUTATION_TESTS']!, 'utf8')) as string[];
 

@@ -1,4 +1,4 @@
-import type { Contents } from './history.js';
+import type { Contents } from './history.ts';
 
 /** The number of items per restock: low enough that the shop sometimes sells out. */
 export const DELIVERY = 5;

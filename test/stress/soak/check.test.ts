@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { contentsOfBooks } from './books.js';
-import { anomaliesOf } from './check.js';
-import type { Contents, Input, Operation, SoakHistory } from './history.js';
+import { contentsOfBooks } from './books.ts';
+import { anomaliesOf } from './check.ts';
+import type { Contents, Input, Operation, SoakHistory } from './history.ts';
 
 /** An operation that starts at time `at` and returns before `at + 1`. */
 function call(at: number, input: Input, outcome: Operation['outcome'] = 'ok', value?: string): Operation {

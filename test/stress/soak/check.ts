@@ -4,8 +4,8 @@ import {
   type HistoryOperation,
   type KeyValueInput,
   type KeyValueOutput,
-} from '../../../src/entries/testing.js';
-import type { Contents, LockHold, Input, Operation, SoakHistory } from './history.js';
+} from '../../../src/entries/testing.ts';
+import type { Contents, LockHold, Input, Operation, SoakHistory } from './history.ts';
 
 type RegisterOperation = HistoryOperation<KeyValueInput, KeyValueOutput>;
 

@@ -1,6 +1,6 @@
 import { openSync, readFileSync, writeSync } from 'node:fs';
-import { isQuorateError } from '../../../src/entries/core.js';
-import type { HistoryOperation, KeyValueInput, KeyValueOutput } from '../../../src/entries/testing.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import type { HistoryOperation, KeyValueInput, KeyValueOutput } from '../../../src/entries/testing.ts';
 
 /**
  * An operation's input: a register call, an `add` or `remove` of a key that is added only once, or a `count` that

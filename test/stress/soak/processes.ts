@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { Relay } from '../../support/relay.js';
-import type { Contents } from './history.js';
-import type { WorkloadContext, WORKLOADS } from './workloads.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { Relay } from '../../support/relay.ts';
+import type { Contents } from './history.ts';
+import type { WorkloadContext, WORKLOADS } from './workloads.ts';
 
 /** The system under test. */
 export interface Subject extends Pick<WorkloadContext, 'engine'> {

@@ -1,10 +1,10 @@
-import { seededRandom } from '../../../src/base/core/random.js';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { systemClock } from '../../../src/entries/core.js';
-import { pause as freeze } from '../../e2e/process/pause.js';
-import { finalStateAnomalies } from './check.js';
-import { now, readOperationLogs, type SoakHistory } from './history.js';
-import type { Processes } from './processes.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { systemClock } from '../../../src/entries/core.ts';
+import { pause as freeze } from '../../e2e/process/pause.ts';
+import { finalStateAnomalies } from './check.ts';
+import { now, readOperationLogs, type SoakHistory } from './history.ts';
+import type { Processes } from './processes.ts';
 
 /** How long processes may take to recover from a fault, or to converge at the end. Generous, for busy machines. */
 const TIMEOUT_MS = 60_000;

@@ -1,4 +1,4 @@
-import type { WorkloadContext } from './workloads.js';
+import type { WorkloadContext } from './workloads.ts';
 
 /** Ignores background errors, which are expected under faults. */
 export const QUIET = { onError: () => {} };

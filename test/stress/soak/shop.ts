@@ -1,15 +1,15 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { shopState, startShop } from '../../../examples/shop/shop.js';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { systemClock } from '../../../src/entries/core.js';
-import { createApp } from '../../../src/services/app/create-app.js';
-import { openAppReplica } from '../../../src/services/app/embedded/member.js';
-import { connectAppMembers } from '../../../src/services/app/node/member.js';
-import { DirectoryFiles } from '../../../src/services/stream/node/files.js';
-import { contentsOfBooks, DELIVERY, type Books, type Sale } from './books.js';
-import { QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.js';
-import type { WorkloadContext, Workload } from './workloads.js';
+import { shopState, startShop } from '../../../examples/shop/shop.ts';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { systemClock } from '../../../src/entries/core.ts';
+import { createApp } from '../../../src/services/app/create-app.ts';
+import { openAppReplica } from '../../../src/services/app/embedded/member.ts';
+import { connectAppMembers } from '../../../src/services/app/node/member.ts';
+import { DirectoryFiles } from '../../../src/services/stream/node/files.ts';
+import { contentsOfBooks, DELIVERY, type Books, type Sale } from './books.ts';
+import { QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.ts';
+import type { WorkloadContext, Workload } from './workloads.ts';
 
 /** A file that all processes append rows to. It simulates an external service that faults do not affect. */
 function sharedRows<Row>(path: string) {

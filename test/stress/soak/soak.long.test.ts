@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { SoakHistory } from './history.js';
+import type { SoakHistory } from './history.ts';
 
 /** Runs the command, with a folder for its temporary files. */
 function soak(folder: string, ...args: string[]): Promise<{ readonly code: number | null; readonly output: string }> {

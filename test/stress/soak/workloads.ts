@@ -1,18 +1,18 @@
-import { sleep } from '../../../src/base/waiting/index.js';
-import { Mutex, Tasks, type CoordinationStore } from '../../../src/entries/coordination.js';
-import { openStoreReplicaOn } from '../../../src/entries/coordination/embedded.js';
-import { connectStore } from '../../../src/entries/coordination/node.js';
-import { isQuorateError, systemClock, type Journal, type Transport } from '../../../src/entries/core.js';
-import { counter, set } from '../../../src/entries/merge.js';
-import { openMergeReplica } from '../../../src/entries/merge/replica.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { defineState, map, openReplicaOn, type NodeParts, type ReplicaNode } from '../../../src/entries/state.js';
-import { connect } from '../../../src/entries/state/node.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { now, type Contents, type OperationLog } from './history.js';
-import { CALL_TIMEOUT_MS, QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.js';
-import { openShop } from './shop.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { Mutex, Tasks, type CoordinationStore } from '../../../src/entries/coordination.ts';
+import { openStoreReplicaOn } from '../../../src/entries/coordination/embedded.ts';
+import { connectStore } from '../../../src/entries/coordination/node.ts';
+import { isQuorateError, systemClock, type Journal, type Transport } from '../../../src/entries/core.ts';
+import { counter, set } from '../../../src/entries/merge.ts';
+import { openMergeReplica } from '../../../src/entries/merge/replica.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { defineState, map, openReplicaOn, type NodeParts, type ReplicaNode } from '../../../src/entries/state.ts';
+import { connect } from '../../../src/entries/state/node.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { now, type Contents, type OperationLog } from './history.ts';
+import { CALL_TIMEOUT_MS, QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.ts';
+import { openShop } from './shop.ts';
 
 export const ENGINES = ['raft', 'paxos', 'zab'] as const;
 

@@ -1,8 +1,8 @@
 import { counter, defineState, map, openClient, openReplica } from 'quorate/state';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { describe, expect, it, vi } from 'vitest';
-import { StressNetwork, type NetworkConditions } from '../network.js';
-import { Traffic } from '../traffic/harness.js';
+import { StressNetwork, type NetworkConditions } from '../network.ts';
+import { Traffic } from '../traffic/harness.ts';
 
 const state = defineState(
   { docs: map<string, string>(), sum: counter() },

@@ -3,8 +3,8 @@ import { counter, defineState, openReplica } from 'quorate/state';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { memorySegmentFiles, openStreamsClient, openStreamsReplica } from 'quorate/stream/embedded';
 import { describe, expect, it, vi } from 'vitest';
-import { StressNetwork } from '../network.js';
-import { Traffic } from '../traffic/harness.js';
+import { StressNetwork } from '../network.ts';
+import { Traffic } from '../traffic/harness.ts';
 
 /** The options of members and a client on a network that starts fast. */
 function setUp(names: string) {

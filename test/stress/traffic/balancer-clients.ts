@@ -23,7 +23,7 @@ import {
   type Send,
 } from 'quorate/balancer/layers';
 import { balancedFetch, type BalancedFetchOptions } from 'quorate/http';
-import { Fleet, isRemote, WORKERS, type Client } from './fleet.js';
+import { Fleet, isRemote, WORKERS, type Client } from './fleet.ts';
 
 /** A balancer whose context is the session's key. */
 type Stack = Balancer<string>;

@@ -1,9 +1,9 @@
 /** The scenarios of the guides' stacks and of `balancedFetch`, which the quick and system files run at different scales. */
 import { describe, expect, it } from 'vitest';
 import { LeastConnections } from 'quorate/balancer';
-import { fetchClient, stackClient, withLimits, type StackOptions } from './balancer-clients.js';
-import { expectToShedLoad, expectToSurvive, Fleet, isRemote, sampleOf, type Client, type Scale } from './fleet.js';
-import { FAULTS, type Fault } from './harness.js';
+import { fetchClient, stackClient, withLimits, type StackOptions } from './balancer-clients.ts';
+import { expectToShedLoad, expectToSurvive, Fleet, isRemote, sampleOf, type Client, type Scale } from './fleet.ts';
+import { FAULTS, type Fault } from './harness.ts';
 
 const FULL_STACK: StackOptions = {
   layers: ['SessionTable', 'ConnectionLimits', 'HealthGate', 'OutlierEjection', 'SlowStart', 'PriorityLevels'],

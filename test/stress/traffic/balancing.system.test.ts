@@ -1,6 +1,6 @@
-import { budget } from '../../support/budget.js';
-import { canarySuite, clientsSuite } from './balancing-suite.js';
-import { SCALES } from './fleet.js';
+import { budget } from '../../support/budget.ts';
+import { canarySuite, clientsSuite } from './balancing-suite.ts';
+import { SCALES } from './fleet.ts';
 
 clientsSuite(
   SCALES.filter(({ size }) => size > 10),

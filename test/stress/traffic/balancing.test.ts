@@ -1,5 +1,5 @@
-import { canarySuite, clientsSuite } from './balancing-suite.js';
-import { SCALES } from './fleet.js';
+import { canarySuite, clientsSuite } from './balancing-suite.ts';
+import { SCALES } from './fleet.ts';
 
 clientsSuite(
   SCALES.filter(({ size }) => size <= 10),

@@ -1,7 +1,7 @@
 /** A fleet of simulated servers, and the scenarios that every balancing client must pass on it. */
 import { expect } from 'vitest';
-import { budget } from '../../support/budget.js';
-import { CALL_DURATIONS, Traffic, type Fault, type Outcomes, type SimulatedServer } from './harness.js';
+import { budget } from '../../support/budget.ts';
+import { CALL_DURATIONS, Traffic, type Fault, type Outcomes, type SimulatedServer } from './harness.ts';
 
 /** How many calls a server runs at once. */
 export const WORKERS = 4;

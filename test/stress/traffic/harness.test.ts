@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CALL_DURATIONS, Traffic } from './harness.js';
+import { CALL_DURATIONS, Traffic } from './harness.ts';
 
 describe.each(CALL_DURATIONS)('a simulated server with calls of %i ms', (latencyMs) => {
   it.each([

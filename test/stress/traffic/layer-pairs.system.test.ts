@@ -1,8 +1,8 @@
 import { describe, it } from 'vitest';
-import { budget } from '../../support/budget.js';
-import { LAYER_NAMES, mayNest, stackClient } from './balancer-clients.js';
-import { expectToShedLoad, expectToSurvive, Fleet, sampleOf, SCALES } from './fleet.js';
-import { FAULTS } from './harness.js';
+import { budget } from '../../support/budget.ts';
+import { LAYER_NAMES, mayNest, stackClient } from './balancer-clients.ts';
+import { expectToShedLoad, expectToSurvive, Fleet, sampleOf, SCALES } from './fleet.ts';
+import { FAULTS } from './harness.ts';
 
 const pairs = LAYER_NAMES.flatMap((outer) =>
   LAYER_NAMES.filter((inner) => inner !== outer).map((inner) => [outer, inner]),

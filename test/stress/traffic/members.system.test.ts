@@ -5,7 +5,7 @@ import { CausalBroadcast } from 'quorate/clock/broadcast';
 import { counter } from 'quorate/merge';
 import { openMergeReplica } from 'quorate/merge/replica';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { Traffic } from './harness.js';
+import { Traffic } from './harness.ts';
 
 async function startFleet(size: number, latencyMs: number) {
   const traffic = new Traffic();

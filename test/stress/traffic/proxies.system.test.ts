@@ -4,10 +4,10 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { LeastConnections, type Balancer } from 'quorate/balancer';
 import { ConnectionLimits, HealthGate, PriorityLevels } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
-import { budget } from '../../support/budget.js';
-import { ProxyFixture } from '../../traffic/http/proxy-fixture.js';
-import { listen } from '../../traffic/http/serve-listener.js';
-import { refusingAddress, startProxy } from '../../traffic/tcp/loopback.js';
+import { budget } from '../../support/budget.ts';
+import { ProxyFixture } from '../../traffic/http/proxy-fixture.ts';
+import { listen } from '../../traffic/http/serve-listener.ts';
+import { refusingAddress, startProxy } from '../../traffic/tcp/loopback.ts';
 
 interface Options {
   readonly servers: { url: string; weight?: number }[];

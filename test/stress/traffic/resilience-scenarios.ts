@@ -24,7 +24,7 @@ import {
   type Policy,
 } from 'quorate/resilience';
 import type { VirtualClock } from 'quorate/testing';
-import { Traffic, type Fault, type Outcomes, type ServerOptions, type SimulatedServer } from './harness.js';
+import { Traffic, type Fault, type Outcomes, type ServerOptions, type SimulatedServer } from './harness.ts';
 
 /** The facts about a service from which a user derives options. */
 interface Service {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { budget } from '../../support/budget.js';
-import { CALL_DURATIONS, FAULTS, type Fault } from './harness.js';
-import { LIMITS, outage, overload, POLICIES, regionOutage, Scenario } from './resilience-scenarios.js';
+import { budget } from '../../support/budget.ts';
+import { CALL_DURATIONS, FAULTS, type Fault } from './harness.ts';
+import { LIMITS, outage, overload, POLICIES, regionOutage, Scenario } from './resilience-scenarios.ts';
 
 const faults = budget<readonly Fault[]>(['hangs'], FAULTS);
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { AdaptiveThrottle, ConcurrencyLimiter } from 'quorate/resilience';
-import { CALL_DURATIONS } from './harness.js';
-import { LIMITS, outage, overload, POLICIES, regionOutage, Scenario } from './resilience-scenarios.js';
+import { CALL_DURATIONS } from './harness.ts';
+import { LIMITS, outage, overload, POLICIES, regionOutage, Scenario } from './resilience-scenarios.ts';
 
 it.each(Object.entries(POLICIES))('%s lets 30-second calls succeed before and after an outage', async (_, create) => {
   const { before, after } = await outage(create, 30_000, 0.3, 'fails');

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ConcurrencyLimiter } from 'quorate/resilience';
 import { defineService, implement, limited, method, rpcClient, rpcServer } from 'quorate/rpc';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { FAULTS, Traffic } from './harness.js';
+import { FAULTS, Traffic } from './harness.ts';
 
 const WORKERS = 4;
 const service = defineService('s', { work: method({ idempotent: true }) }, { parseOutput: 'server' });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { isThorough } from '../../support/budget.js';
-import { CALL_DURATIONS, FAULTS } from '../traffic/harness.js';
-import { SLOTS, Webhooks } from './webhooks.js';
+import { isThorough } from '../../support/budget.ts';
+import { CALL_DURATIONS, FAULTS } from '../traffic/harness.ts';
+import { SLOTS, Webhooks } from './webhooks.ts';
 
 const grid = CALL_DURATIONS.flatMap((callMs) => (isThorough ? [4, 10, 200] : [10]).map((hosts) => ({ callMs, hosts })));
 

@@ -1,8 +1,8 @@
 /** Coordinators that share a transaction store over links that can fail, in virtual time. */
 import { QuorateError } from 'quorate/core';
 import { MemoryTransactionStore, openCoordinator, saga } from 'quorate/transaction';
-import { wakeChannelOf, wakeChannels } from '../../../src/services/transaction/store/wakes.js';
-import { Traffic } from '../traffic/harness.js';
+import { wakeChannelOf, wakeChannels } from '../../../src/services/transaction/store/wakes.ts';
+import { Traffic } from '../traffic/harness.ts';
 
 /**
  * `slow`: the link has fifty times the latency. `lossy`: it loses a fifth of the responses. `one-way`: every call

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { isThorough } from '../../support/budget.js';
-import { CALL_DURATIONS } from '../traffic/harness.js';
-import { FAULTS, SagaFleet } from './saga-fleet.js';
+import { isThorough } from '../../support/budget.ts';
+import { CALL_DURATIONS } from '../traffic/harness.ts';
+import { FAULTS, SagaFleet } from './saga-fleet.ts';
 
 // A scenario lasts 15 steps, which must span many of the 10 ms intervals in which wakes are batched.
 const durations = CALL_DURATIONS.map((ms) => Math.max(ms, 10));

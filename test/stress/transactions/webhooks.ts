@@ -1,7 +1,7 @@
 /** A notification relay with simulated hosts, in virtual time. */
 import Sqlite from 'libsql';
 import { Notifications, sqliteDatabase } from 'quorate/transaction';
-import { Traffic, type SimulatedServer } from '../traffic/harness.js';
+import { Traffic, type SimulatedServer } from '../traffic/harness.ts';
 
 /** The default concurrency of a relay. */
 export const SLOTS = 16;

@@ -2,13 +2,13 @@
  * A server process of the `npm run attack` cluster: a Raft node with a file journal, and a service that replicates
  * puts. The parent controls it over IPC.
  */
-import { systemClock } from '../../../src/entries/core.js';
-import { openRequests } from '../../../src/entries/host.js';
-import { RaftNode, type RaftNodeStatus } from '../../../src/entries/raft.js';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
-import { openTransport, type TransportChoice } from '../../stress/attacks/attacked-transport.js';
-import { Tally } from '../../stress/attacks/tally.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import { openRequests } from '../../../src/entries/host.ts';
+import { RaftNode, type RaftNodeStatus } from '../../../src/entries/raft.ts';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';
+import { openTransport, type TransportChoice } from '../../stress/attacks/attacked-transport.ts';
+import { Tally } from '../../stress/attacks/tally.ts';
 
 /** A message from the parent to a server. */
 export type ToServer =

@@ -2,14 +2,14 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { AttackedCluster } from '../../stress/attacks/attacked-cluster.js';
-import { TRANSPORTS, type TransportName } from '../../stress/attacks/attacked-transport.js';
-import { sleep } from '../../stress/attacks/attacker.js';
-import { attacksOn } from '../../stress/attacks/attacks.js';
-import { AttackCertificates } from '../../stress/attacks/certificates.js';
-import type { ServerSample } from './attack-server.js';
-import type { AttackSetup } from './attack-worker.js';
-import { bundledWorker } from './bundled-worker.js';
+import { AttackedCluster } from '../../stress/attacks/attacked-cluster.ts';
+import { TRANSPORTS, type TransportName } from '../../stress/attacks/attacked-transport.ts';
+import { sleep } from '../../stress/attacks/attacker.ts';
+import { attacksOn } from '../../stress/attacks/attacks.ts';
+import { AttackCertificates } from '../../stress/attacks/certificates.ts';
+import type { ServerSample } from './attack-server.ts';
+import type { AttackSetup } from './attack-worker.ts';
+import { bundledWorker } from './bundled-worker.ts';
 
 interface Flags {
   readonly transport: TransportName;

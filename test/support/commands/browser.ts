@@ -5,11 +5,11 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Browser } from 'playwright-core';
 import { build } from 'tsup';
 import { WebSocket } from 'ws';
-import { launchChromium } from '../../e2e/browser/chromium.js';
-import { checkPlayground } from '../../e2e/browser/playground.js';
-import { report, type Report } from '../../e2e/browser/report.js';
-import type { WebSocketSettings } from '../../e2e/browser/websocket/settings.js';
-import { Site } from '../../e2e/browser/websocket/site.js';
+import { launchChromium } from '../../e2e/browser/chromium.ts';
+import { checkPlayground } from '../../e2e/browser/playground.ts';
+import { report, type Report } from '../../e2e/browser/report.ts';
+import type { WebSocketSettings } from '../../e2e/browser/websocket/settings.ts';
+import { Site } from '../../e2e/browser/websocket/site.ts';
 
 /** Bundles the program with all that it imports, as one script without modules. */
 async function bundle(folder: string): Promise<string> {

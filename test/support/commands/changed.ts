@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { Command } from 'commander';
-import { affectedTests } from '../affected.js';
-import { suiteOfFile, suitesOf, testFiles } from '../suites.js';
+import { affectedTests } from '../affected.ts';
+import { suiteOfFile, suitesOf, testFiles } from '../suites.ts';
 
 const program = new Command('npm run test:changed --')
   .description('Runs the tests that import a changed file, and those that read files or start processes.')

@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { models } from '../../stress/models/index.js';
-import type { ExploreRun } from './explore-run.js';
+import { models } from '../../stress/models/index.ts';
+import type { ExploreRun } from './explore-run.ts';
 
 /** The parsed arguments of `npm run explore`. */
 export interface ExploreArgs {

@@ -2,7 +2,7 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import type { ExploreReport, ExploreRun } from './explore-run.js';
+import type { ExploreReport, ExploreRun } from './explore-run.ts';
 
 const WORKER = fileURLToPath(new URL('./explore-worker.ts', import.meta.url));
 

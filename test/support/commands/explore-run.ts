@@ -6,8 +6,8 @@ import {
   type ExploreProgress,
   type ExploreResult,
   type PropertyResult,
-} from '../../../src/entries/testing.js';
-import { models } from '../../stress/models/index.js';
+} from '../../../src/entries/testing.ts';
+import { models } from '../../stress/models/index.ts';
 
 /** One exploration of a model at a given size. */
 export interface ExploreRun {

@@ -1,4 +1,4 @@
-import { exploreRun, type ExploreRun } from './explore-run.js';
+import { exploreRun, type ExploreRun } from './explore-run.ts';
 
 /** The search blocks the event loop, so a changed parent pid is the only sign that the parent has died. */
 const parent = process.ppid;

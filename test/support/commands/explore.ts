@@ -1,8 +1,8 @@
 import { CommanderError } from 'commander';
-import { models } from '../../stress/models/index.js';
-import { parseExploreArgs, type ExploreArgs } from './explore-call.js';
-import { ExplorePool } from './explore-pool.js';
-import { exploreRun, type ExploreReport, type ExploreRun } from './explore-run.js';
+import { models } from '../../stress/models/index.ts';
+import { parseExploreArgs, type ExploreArgs } from './explore-call.ts';
+import { ExplorePool } from './explore-pool.ts';
+import { exploreRun, type ExploreReport, type ExploreRun } from './explore-run.ts';
 
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 

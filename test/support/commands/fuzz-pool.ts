@@ -1,9 +1,9 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { systemClock } from '../../../src/entries/core.js';
-import { bundledWorker } from './bundled-worker.js';
-import type { FuzzBlock, FuzzBlockResult } from './fuzz-worker.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import { bundledWorker } from './bundled-worker.ts';
+import type { FuzzBlock, FuzzBlockResult } from './fuzz-worker.ts';
 
 const WORKER = fileURLToPath(new URL('./fuzz-worker.ts', import.meta.url));
 const BLOCK = 10_000;

@@ -1,6 +1,6 @@
-import { minimise } from '../../stress/fuzz/minimise.js';
-import { fuzzBlock, type Block } from '../../stress/fuzz/run.js';
-import { targets } from '../../stress/fuzz/targets/index.js';
+import { minimise } from '../../stress/fuzz/minimise.ts';
+import { fuzzBlock, type Block } from '../../stress/fuzz/run.ts';
+import { targets } from '../../stress/fuzz/targets/index.ts';
 
 /** A block of inputs of one decoder. */
 export interface FuzzBlock extends Block {

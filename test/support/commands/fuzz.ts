@@ -1,10 +1,10 @@
 import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError } from 'commander';
-import { Corpus, readInput } from '../../stress/fuzz/corpus.js';
-import { tryInput } from '../../stress/fuzz/run.js';
-import { targets } from '../../stress/fuzz/targets/index.js';
-import { FuzzPool, type DecoderReport } from './fuzz-pool.js';
+import { Corpus, readInput } from '../../stress/fuzz/corpus.ts';
+import { tryInput } from '../../stress/fuzz/run.ts';
+import { targets } from '../../stress/fuzz/targets/index.ts';
+import { FuzzPool, type DecoderReport } from './fuzz-pool.ts';
 
 interface Flags {
   readonly inputs: number;

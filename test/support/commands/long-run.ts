@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { longSteps, type LongStep } from './long-steps.js';
+import { longSteps, type LongStep } from './long-steps.ts';
 
 /** A run of `npm run test:long`. It is saved after each step, so that `--resume` can continue it. */
 export interface LongRun {

@@ -1,7 +1,7 @@
-import { ENGINES } from '../../stress/soak/workloads.js';
-import { mutantsIn } from '../all-mutants.js';
-import { testFiles } from '../suites.js';
-import { simulations } from './simulations.js';
+import { ENGINES } from '../../stress/soak/workloads.ts';
+import { mutantsIn } from '../all-mutants.ts';
+import { testFiles } from '../suites.ts';
+import { simulations } from './simulations.ts';
 
 /** The package.json scripts that `npm run test:long` runs, in order. */
 export const LONG_SCRIPTS = [

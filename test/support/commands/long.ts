@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { sum } from '../../../src/base/core/arithmetic.js';
-import { parseSeed } from '../budget.js';
-import { continueRun, loadRun, stepsOf, type LongRun } from './long-run.js';
-import { commandOf, LONG_SCRIPTS, longSteps, type LongStep } from './long-steps.js';
+import { sum } from '../../../src/base/core/arithmetic.ts';
+import { parseSeed } from '../budget.ts';
+import { continueRun, loadRun, stepsOf, type LongRun } from './long-run.ts';
+import { commandOf, LONG_SCRIPTS, longSteps, type LongStep } from './long-steps.ts';
 
 const INTERRUPTED = 130;
 const RUN_FILE = '.reports/long.json';

@@ -1,10 +1,10 @@
 import { rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
-import { parseShard, type Shard } from '../../../scripts/tests/shard.js';
-import { allMutants, mutantsIn } from '../all-mutants.js';
-import { copyProject, plantIn, type Mutant } from '../mutants.js';
-import { SuiteRunner } from './suite-runner.js';
+import { parseShard, type Shard } from '../../../scripts/tests/shard.ts';
+import { allMutants, mutantsIn } from '../all-mutants.ts';
+import { copyProject, plantIn, type Mutant } from '../mutants.ts';
+import { SuiteRunner } from './suite-runner.ts';
 
 /** A suite counts as hung after three times its normal duration plus this margin. A hang counts as finding the bug. */
 const HANG_MS = 20_000;

@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
-import { groupBy } from '../../../src/base/collections/grouped.js';
-import { formatResult } from '../../stress/mutation/report.js';
-import { runStryker } from '../../stress/mutation/run-stryker.js';
-import { changedSince, fileOf, filesIn, nearbyFolder, testsIn, type Target } from '../../stress/mutation/targets.js';
-import { suiteOfFile, suitesOf, testFiles } from '../suites.js';
+import { groupBy } from '../../../src/base/collections/grouped.ts';
+import { formatResult } from '../../stress/mutation/report.ts';
+import { runStryker } from '../../stress/mutation/run-stryker.ts';
+import { changedSince, fileOf, filesIn, nearbyFolder, testsIn, type Target } from '../../stress/mutation/targets.ts';
+import { suiteOfFile, suitesOf, testFiles } from '../suites.ts';
 
 const program = new Command('npm run mutate --')
   .description('Mutates source lines with StrykerJS, runs the nearby tests, and lists the mutants that survive.')

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command, InvalidArgumentError } from 'commander';
-import { isNodeId, isQuorateError, systemClock, type NodeId } from '../../../src/entries/core.js';
+import { isNodeId, isQuorateError, systemClock, type NodeId } from '../../../src/entries/core.ts';
 import {
   parseRecording,
   raftReplayRules,
@@ -11,8 +11,8 @@ import {
   type Recording,
   type ReplayPace,
   type ReplayRules,
-} from '../../../src/entries/testing.js';
-import { openTcpTransport, type HostPort } from '../../../src/entries/transport/tcp.js';
+} from '../../../src/entries/testing.ts';
+import { openTcpTransport, type HostPort } from '../../../src/entries/transport/tcp.ts';
 
 interface Options {
   readonly node?: NodeId;

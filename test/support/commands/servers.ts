@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { condaFolder, missingEngines } from '../servers/installed.js';
+import { condaFolder, missingEngines } from '../servers/installed.ts';
 
 const flags = new Command('servers')
   .description('Fails if a server that the tests start is not installed.')

@@ -1,4 +1,4 @@
-import { simulations, type SimulationFlags } from './simulations.js';
+import { simulations, type SimulationFlags } from './simulations.ts';
 
 /** Seeds for a worker to run. */
 export interface Block {

@@ -2,9 +2,9 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError } from 'commander';
-import { bundledWorker } from './bundled-worker.js';
-import type { Block, BlockResult } from './sim-worker.js';
-import { simulations, type SimulationFlags } from './simulations.js';
+import { bundledWorker } from './bundled-worker.ts';
+import type { Block, BlockResult } from './sim-worker.ts';
+import { simulations, type SimulationFlags } from './simulations.ts';
 
 interface Flags {
   readonly protocol: string;

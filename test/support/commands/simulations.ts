@@ -1,14 +1,14 @@
-import * as raft from '../../../src/entries/raft.js';
-import { simulateMultiPaxos } from '../../replication/paxos/multi-paxos/simulation.js';
-import { simulateRegisters } from '../../replication/paxos/register/register-simulation.js';
-import { simulateFastPaxos, simulatePaxos } from '../../replication/paxos/single-decree/simulation.js';
-import { scenarioOf } from '../../replication/raft/raft-scenario.js';
-import { runScenario } from '../../replication/raft/raft-simulation.js';
-import { zabRunOf } from '../../replication/zab/scenario.js';
-import { scenarioOf as primaryBackupScenarioOf } from '../../services/primary-backup/simulation-scenario.js';
-import { runScenario as runPrimaryBackup } from '../../services/primary-backup/simulation.js';
-import { simulatePaxosCommit } from '../../services/transaction/paxos-commit/simulation.js';
-import { explainScenario } from './sim-raft.js';
+import * as raft from '../../../src/entries/raft.ts';
+import { simulateMultiPaxos } from '../../replication/paxos/multi-paxos/simulation.ts';
+import { simulateRegisters } from '../../replication/paxos/register/register-simulation.ts';
+import { simulateFastPaxos, simulatePaxos } from '../../replication/paxos/single-decree/simulation.ts';
+import { scenarioOf } from '../../replication/raft/raft-scenario.ts';
+import { runScenario } from '../../replication/raft/raft-simulation.ts';
+import { zabRunOf } from '../../replication/zab/scenario.ts';
+import { scenarioOf as primaryBackupScenarioOf } from '../../services/primary-backup/simulation-scenario.ts';
+import { runScenario as runPrimaryBackup } from '../../services/primary-backup/simulation.ts';
+import { simulatePaxosCommit } from '../../services/transaction/paxos-commit/simulation.ts';
+import { explainScenario } from './sim-raft.ts';
 
 /** The options that `npm run sim` passes to a protocol's simulation. */
 export interface SimulationFlags {

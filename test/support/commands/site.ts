@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
 import type { Browser, Page } from 'playwright-core';
-import { launchChromium } from '../../e2e/browser/chromium.js';
-import { siteChecks } from '../../e2e/browser/site-checks.js';
-import { checkPages } from '../../e2e/browser/site-links.js';
+import { launchChromium } from '../../e2e/browser/chromium.ts';
+import { siteChecks } from '../../e2e/browser/site-checks.ts';
+import { checkPages } from '../../e2e/browser/site-links.ts';
 
 const FOLDER = 'docs/site';
 const site = { origin: 'http://site.test', file: pathToFileURL(join(FOLDER, 'index.html')).href };

@@ -1,13 +1,13 @@
 /* A member or client process of a soak test. It exits with its parent, or on any unexpected error. */
 import { dirname } from 'node:path';
-import { seededRandom, streamOf } from '../../../src/base/core/random.js';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { systemClock } from '../../../src/entries/core.js';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { OperationLog } from '../../stress/soak/history.js';
-import type { ProcessStatus, SoakCommand, Setup } from '../../stress/soak/processes.js';
-import { WORKLOADS, type WorkloadContext } from '../../stress/soak/workloads.js';
+import { seededRandom, streamOf } from '../../../src/base/core/random.ts';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { systemClock } from '../../../src/entries/core.ts';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { OperationLog } from '../../stress/soak/history.ts';
+import type { ProcessStatus, SoakCommand, Setup } from '../../stress/soak/processes.ts';
+import { WORKLOADS, type WorkloadContext } from '../../stress/soak/workloads.ts';
 
 const setup = JSON.parse(process.argv[2]!) as Setup;
 const { id, run, cluster, members, home } = setup;

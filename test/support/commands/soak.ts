@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { anomaliesOf } from '../../stress/soak/check.js';
-import type { SoakHistory } from '../../stress/soak/history.js';
-import { Processes, type Subject } from '../../stress/soak/processes.js';
-import { soak, type Plan, type SoakResult } from '../../stress/soak/run.js';
-import { ENGINES, WORKLOADS } from '../../stress/soak/workloads.js';
-import { bundledWorker } from './bundled-worker.js';
+import { anomaliesOf } from '../../stress/soak/check.ts';
+import type { SoakHistory } from '../../stress/soak/history.ts';
+import { Processes, type Subject } from '../../stress/soak/processes.ts';
+import { soak, type Plan, type SoakResult } from '../../stress/soak/run.ts';
+import { ENGINES, WORKLOADS } from '../../stress/soak/workloads.ts';
+import { bundledWorker } from './bundled-worker.ts';
 
 interface Flags extends Subject, Plan {
   readonly members: number;

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Argument, Command } from 'commander';
-import { testFiles } from '../suites.js';
-import { unpackFromSuite } from './debian-suite.js';
+import { testFiles } from '../suites.ts';
+import { unpackFromSuite } from './debian-suite.ts';
 
 interface Version {
   /** Installs the version, and returns the environment variables that select it. */

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { until } from '../until.js';
-import { findProgram } from './installed.js';
-import { startServer, type EngineServer } from './server.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { until } from '../until.ts';
+import { findProgram } from './installed.ts';
+import { startServer, type EngineServer } from './server.ts';
 
 /** The minimum session TTL that the {@link startConsul} server accepts, in milliseconds. */
 export const MIN_TTL_MS = 100;

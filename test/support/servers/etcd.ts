@@ -1,12 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Fetch } from '../../../src/entries/coordination/etcd.js';
-import { createTlsFetch } from '../../../src/services/coordination/requests/tls-fetch.js';
-import type { Identity } from '../../io/transport/certificates.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { Relay } from '../relay.js';
-import { findProgram } from './installed.js';
-import { startServer, type EngineServer } from './server.js';
+import type { Fetch } from '../../../src/entries/coordination/etcd.ts';
+import { createTlsFetch } from '../../../src/services/coordination/requests/tls-fetch.ts';
+import type { Identity } from '../../io/transport/certificates.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { Relay } from '../relay.ts';
+import { findProgram } from './installed.ts';
+import { startServer, type EngineServer } from './server.ts';
 
 /** Options for {@link startEtcd}. */
 export interface EtcdSetup {

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { systemClock, type Cancel } from '../../../src/entries/core.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { systemClock, type Cancel } from '../../../src/entries/core.ts';
 
 interface Pair {
   readonly LockIndex: number;

@@ -1,7 +1,7 @@
 import type { JetStreamPublishOptions, StreamConfig } from '@nats-io/jetstream';
 import type { MsgHdrs } from '@nats-io/transport-node';
-import type { Clock } from '../../../src/entries/core.js';
-import type { JetStream } from '../../../src/services/coordination/nats/connection.js';
+import type { Clock } from '../../../src/entries/core.ts';
+import type { JetStream } from '../../../src/services/coordination/nats/connection.ts';
 
 interface Message {
   readonly subject: string;

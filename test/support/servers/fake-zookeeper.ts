@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import type { Cancel, Clock } from '../../../src/entries/core.js';
+import type { Cancel, Clock } from '../../../src/entries/core.ts';
 import type {
   AccessList,
   Client,
@@ -10,7 +10,7 @@ import type {
   Transaction,
   Watcher,
   ZooKeeperPackage,
-} from '../../../src/services/coordination/zookeeper/load.js';
+} from '../../../src/services/coordination/zookeeper/load.ts';
 
 interface Znode extends Omit<Stat, 'dataLength' | 'numChildren'> {
   readonly data: Buffer;

@@ -5,12 +5,12 @@ import type { IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { Authority } from '../../io/transport/certificates.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { until } from '../until.js';
-import { startEtcd } from './etcd.js';
-import { findProgram } from './installed.js';
-import { startServer, type EngineServer } from './server.js';
+import { Authority } from '../../io/transport/certificates.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { until } from '../until.ts';
+import { startEtcd } from './etcd.ts';
+import { findProgram } from './installed.ts';
+import { startServer, type EngineServer } from './server.ts';
 
 /** Options for {@link startKubernetes}. */
 export interface KubernetesSetup {

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { findProgram } from './installed.js';
-import { startServer, type EngineServer } from './server.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { findProgram } from './installed.ts';
+import { startServer, type EngineServer } from './server.ts';
 
 /** Starts an MQTT broker for tests, which needs no password. */
 export async function startMosquitto(): Promise<EngineServer & { readonly port: number }> {

@@ -2,11 +2,11 @@ import { execFile } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { createEmptyDatabase } from './empty-database.js';
-import { findProgram } from './installed.js';
-import { asRoot, createTestDatabase, directoryArgs } from './mariadb.js';
-import { startServer, type EngineServer } from './server.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { createEmptyDatabase } from './empty-database.ts';
+import { findProgram } from './installed.ts';
+import { asRoot, createTestDatabase, directoryArgs } from './mariadb.ts';
+import { startServer, type EngineServer } from './server.ts';
 
 const SMALL = [
   ...['--innodb-redo-log-capacity=8M', '--innodb-buffer-pool-size=32M', '--innodb-flush-method=nosync'],

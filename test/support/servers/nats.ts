@@ -1,10 +1,10 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { Relay } from '../relay.js';
-import { until } from '../until.js';
-import { findProgram } from './installed.js';
-import { startServer, type EngineServer } from './server.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { Relay } from '../relay.ts';
+import { until } from '../until.ts';
+import { findProgram } from './installed.ts';
+import { startServer, type EngineServer } from './server.ts';
 
 export interface NatsServer extends EngineServer {
   readonly port: number;

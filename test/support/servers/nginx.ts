@@ -1,8 +1,8 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { findProgram, NGINX_STREAM } from './installed.js';
-import { startServer, type EngineServer } from './server.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { findProgram, NGINX_STREAM } from './installed.ts';
+import { startServer, type EngineServer } from './server.ts';
 
 export interface NginxServer extends EngineServer {
   readonly url: string;

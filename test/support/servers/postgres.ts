@@ -4,11 +4,11 @@ import { appendFile, chown, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import postgres from 'postgres';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { until } from '../until.js';
-import { createEmptyDatabase } from './empty-database.js';
-import { findProgram } from './installed.js';
-import { startServer, type EngineServer } from './server.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { until } from '../until.ts';
+import { createEmptyDatabase } from './empty-database.ts';
+import { findProgram } from './installed.ts';
+import { startServer, type EngineServer } from './server.ts';
 
 const run = promisify(execFile);
 

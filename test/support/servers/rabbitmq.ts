@@ -4,10 +4,10 @@ import { realpathSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { until } from '../until.js';
-import { findProgram } from './installed.js';
-import { startServer } from './server.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { until } from '../until.ts';
+import { findProgram } from './installed.ts';
+import { startServer } from './server.ts';
 
 export interface RabbitMqServer {
   readonly port: number;

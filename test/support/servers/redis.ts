@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { until } from '../until.js';
-import { findProgram } from './installed.js';
-import { startServer, type EngineServer } from './server.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { until } from '../until.ts';
+import { findProgram } from './installed.ts';
+import { startServer, type EngineServer } from './server.ts';
 
 export interface RedisServer extends EngineServer {
   readonly port: number;

@@ -1,9 +1,9 @@
 import { createConnection } from 'mysql2/promise';
-import { until } from '../until.js';
-import { startMariadb } from './mariadb.js';
-import { startMysql } from './mysql.js';
-import { administer, postgresUrl, startPostgres } from './postgres.js';
-import type { EngineServer } from './server.js';
+import { until } from '../until.ts';
+import { startMariadb } from './mariadb.ts';
+import { startMysql } from './mysql.ts';
+import { administer, postgresUrl, startPostgres } from './postgres.ts';
+import type { EngineServer } from './server.ts';
 
 export type ReplicatingEngine = 'postgres' | 'mariadb' | 'mysql';
 

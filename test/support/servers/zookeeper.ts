@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { Relay } from '../relay.js';
-import { startServer, type EngineServer } from './server.js';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { Relay } from '../relay.ts';
+import { startServer, type EngineServer } from './server.ts';
 
 const jars = ['zookeeper', 'zookeeper-jute', 'slf4j-api', 'slf4j-simple', 'netty-all', 'metrics-core', 'snappy-java'];
 const netty = [

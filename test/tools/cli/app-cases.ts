@@ -1,9 +1,9 @@
 import { expect, onTestFinished, vi } from 'vitest';
-import { openApp, type App } from '../../../src/entries/app.js';
-import { IdBlocks, Mutex } from '../../../src/entries/coordination.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { quorate } from './in-process.js';
+import { openApp, type App } from '../../../src/entries/app.ts';
+import { IdBlocks, Mutex } from '../../../src/entries/coordination.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { quorate } from './in-process.ts';
 
 /** Runs a command line with `QUORATE_URL`. */
 export function runAt(url: string, line: string): ReturnType<typeof quorate> {

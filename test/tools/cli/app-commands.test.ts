@@ -1,13 +1,13 @@
 import { writeFile } from 'node:fs/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { openApp } from '../../../src/entries/app.js';
-import { resolveEngineLocation } from '../../../src/tools/cli/engines.js';
-import { findGroup } from '../../../src/tools/cli/store/groups.js';
-import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { memberUrl, runAt } from './app-cases.js';
-import { latestSighupHandler } from './in-process.js';
+import { openApp } from '../../../src/entries/app.ts';
+import { resolveEngineLocation } from '../../../src/tools/cli/engines.ts';
+import { findGroup } from '../../../src/tools/cli/store/groups.ts';
+import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { memberUrl, runAt } from './app-cases.ts';
+import { latestSighupHandler } from './in-process.ts';
 
 it('CLI commands start an app member and reach all its components using only QUORATE_URL', async () => {
   const url = await memberUrl();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { isThorough } from '../../support/budget.js';
-import { bundledForTests } from '../../e2e/process/bundle.js';
-import { MEMBERS, startGuideCluster, Operator, SLOW_POLL } from './operator.js';
+import { isThorough } from '../../support/budget.ts';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
+import { MEMBERS, startGuideCluster, Operator, SLOW_POLL } from './operator.ts';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);
 const START_C = 'quorate cluster start --id c --directory /var/lib/quorate/c';

@@ -1,9 +1,9 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { LeaderRoute } from '../../../src/replication/sessions/leader-route.js';
-import { openStateRequests } from '../../../src/replication/state/service.js';
-import { quorate } from './in-process.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { LeaderRoute } from '../../../src/replication/sessions/leader-route.ts';
+import { openStateRequests } from '../../../src/replication/state/service.ts';
+import { quorate } from './in-process.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,9 +1,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { latestSighupHandler, quorate, start } from './in-process.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { latestSighupHandler, quorate, start } from './in-process.ts';
 
 /** Addresses and folders for the members a, b and c, which run in this process. */
 async function newCluster() {

@@ -3,13 +3,13 @@ import { readdir, writeFile } from 'node:fs/promises';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { systemClock } from '../../../src/entries/core.js';
-import { RaftNode } from '../../../src/replication/raft/node.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { Authority } from '../../io/transport/certificates.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { bearer, TOKEN } from '../inspect/ask.js';
-import { latestSighupHandler, quorate, start } from './in-process.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import { RaftNode } from '../../../src/replication/raft/node.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { Authority } from '../../io/transport/certificates.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { bearer, TOKEN } from '../inspect/ask.ts';
+import { latestSighupHandler, quorate, start } from './in-process.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

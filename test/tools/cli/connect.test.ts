@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { withEngine, type EngineLocation } from '../../../src/tools/cli/engines.js';
-import { natsOptions, parseEngineUrl } from '../../../src/tools/cli/store/connect.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
+import { withEngine, type EngineLocation } from '../../../src/tools/cli/engines.ts';
+import { natsOptions, parseEngineUrl } from '../../../src/tools/cli/store/connect.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 
 async function fileWith(text: string): Promise<string> {
   const path = join(await temporaryDirectory(), 'file');

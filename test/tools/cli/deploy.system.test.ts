@@ -1,10 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import { readConfig } from '../../../src/tools/cli/supervise/config.js';
-import { commandGate } from '../../../src/tools/cli/supervise/gate.js';
-import { Agents, shell } from '../supervisor/agents.js';
-import { quorate } from './in-process.js';
+import { readConfig } from '../../../src/tools/cli/supervise/config.ts';
+import { commandGate } from '../../../src/tools/cli/supervise/gate.ts';
+import { Agents, shell } from '../supervisor/agents.ts';
+import { quorate } from './in-process.ts';
 
 const agents = new Agents();
 const command = ['sleep', '1000'];

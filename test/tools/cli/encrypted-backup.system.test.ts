@@ -2,13 +2,13 @@ import { EventEmitter, once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { defineState, map } from '../../../src/entries/state.js';
-import { openMember } from '../../../src/entries/state/node.js';
-import { readKeyFile } from '../../../src/entries/storage/encrypted.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { quorate } from './in-process.js';
+import { defineState, map } from '../../../src/entries/state.ts';
+import { openMember } from '../../../src/entries/state/node.ts';
+import { readKeyFile } from '../../../src/entries/storage/encrypted.ts';
+import { runCommand } from '../../../src/tools/cli/run.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { quorate } from './in-process.ts';
 
 describe('the backup of an encrypted journal', () => {
   const state = defineState(

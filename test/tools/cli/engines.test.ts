@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { expect, it, vi } from 'vitest';
-import { withEngine } from '../../../src/tools/cli/engines.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { findSchemaWithTable } from '../../../src/tools/cli/transactions/load.js';
-import { scriptedDatabase } from '../../services/transaction/scripted-database.js';
+import { withEngine } from '../../../src/tools/cli/engines.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { findSchemaWithTable } from '../../../src/tools/cli/transactions/load.ts';
+import { scriptedDatabase } from '../../services/transaction/scripted-database.ts';
 
 it('`withEngine` requires the tables for the prefix, and always closes the engine', async () => {
   const path = join(await temporaryDirectory(), 'shop.db');

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseClusterCommand } from '../../../src/tools/cli/store/cluster-arguments.js';
+import { parseClusterCommand } from '../../../src/tools/cli/store/cluster-arguments.ts';
 
 const start = (flags: string) =>
   parseClusterCommand(`start --id a --directory d --member a=x:1 ${flags}`.split(' '), {});

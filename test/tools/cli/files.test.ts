@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { loadSecret } from '../../../src/tools/cli/store/connect.js';
-import { readConfig } from '../../../src/tools/cli/supervise/config.js';
-import { Agents } from '../supervisor/agents.js';
-import { parseSecretFile } from '../../../src/tools/cli/store/choice.js';
+import { loadSecret } from '../../../src/tools/cli/store/connect.ts';
+import { readConfig } from '../../../src/tools/cli/supervise/config.ts';
+import { Agents } from '../supervisor/agents.ts';
+import { parseSecretFile } from '../../../src/tools/cli/store/choice.ts';
 
 const agents = new Agents();
 

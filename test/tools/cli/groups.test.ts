@@ -1,19 +1,19 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { openStoreReplica } from '../../../src/entries/coordination/embedded.js';
-import { QuorateError, systemClock } from '../../../src/entries/core.js';
-import { openJobsReplica } from '../../../src/entries/jobs/embedded.js';
-import { openReplica } from '../../../src/entries/state.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { memorySegmentFiles, openStreamsReplica } from '../../../src/entries/stream/embedded.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { announceGroup } from '../../../src/replication/state/cluster/groups.js';
-import { handleClusterRequest } from '../../../src/replication/state/cluster/service.js';
-import { openStateRequests } from '../../../src/replication/state/service.js';
-import { transactionState } from '../../../src/services/transaction/store/state.js';
-import { findGroup } from '../../../src/tools/cli/store/groups.js';
-import { promote } from '../../../src/tools/cli/store/promote.js';
-import { openFleet } from '../../../src/tools/cli/supervise/fleet.js';
-import { quorate } from './in-process.js';
+import { openStoreReplica } from '../../../src/entries/coordination/embedded.ts';
+import { QuorateError, systemClock } from '../../../src/entries/core.ts';
+import { openJobsReplica } from '../../../src/entries/jobs/embedded.ts';
+import { openReplica } from '../../../src/entries/state.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { memorySegmentFiles, openStreamsReplica } from '../../../src/entries/stream/embedded.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { announceGroup } from '../../../src/replication/state/cluster/groups.ts';
+import { handleClusterRequest } from '../../../src/replication/state/cluster/service.ts';
+import { openStateRequests } from '../../../src/replication/state/service.ts';
+import { transactionState } from '../../../src/services/transaction/store/state.ts';
+import { findGroup } from '../../../src/tools/cli/store/groups.ts';
+import { promote } from '../../../src/tools/cli/store/promote.ts';
+import { openFleet } from '../../../src/tools/cli/supervise/fleet.ts';
+import { quorate } from './in-process.ts';
 
 async function listen(id = 'a') {
   const transport = await openTcpTransport({ id, cluster: 'quorate', listen: { host: '127.0.0.1', port: 0 } });

@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { runCommand } from '../../../src/tools/cli/run.js';
+import { runCommand } from '../../../src/tools/cli/run.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseJobsCommand } from '../../../src/tools/cli/jobs/arguments.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
+import { parseJobsCommand } from '../../../src/tools/cli/jobs/arguments.ts';
+import { runCommand } from '../../../src/tools/cli/run.ts';
 
 async function quorate(line: string): Promise<[code: number, text: string]> {
   let text = '';

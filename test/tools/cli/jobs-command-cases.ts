@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Jobs, Queue } from '../../../src/entries/jobs.js';
-import { quorate } from './in-process.js';
+import type { Jobs, Queue } from '../../../src/entries/jobs.ts';
+import { quorate } from './in-process.ts';
 
 /** A jobs instance and the CLI flags that connect to it. */
 export interface JobsCliFixture {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { connectRedisJobs } from '../../../src/entries/jobs/redis.js';
-import { sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { budget } from '../../support/budget.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startRedis } from '../../support/servers/redis.js';
-import { bundledForTests } from '../../e2e/process/bundle.js';
-import { availableDialects, startDatabase } from '../../services/transaction/databases.js';
-import { quiet, testJobsCommands, type JobsCliFixture } from './jobs-command-cases.js';
-import { Operator } from './operator.js';
+import { connectRedisJobs } from '../../../src/entries/jobs/redis.ts';
+import { sqlJobs } from '../../../src/entries/jobs/sql.ts';
+import { budget } from '../../support/budget.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startRedis } from '../../support/servers/redis.ts';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
+import { availableDialects, startDatabase } from '../../services/transaction/databases.ts';
+import { quiet, testJobsCommands, type JobsCliFixture } from './jobs-command-cases.ts';
+import { Operator } from './operator.ts';
 
 async function redis(): Promise<JobsCliFixture> {
   const server = await startRedis();

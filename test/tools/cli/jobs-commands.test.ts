@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Jobs } from '../../../src/entries/jobs.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Queue } from '../../../src/services/jobs/queue.js';
-import { JOB_ENGINES } from '../../../src/tools/cli/jobs/connect.js';
-import { ModelEngine } from '../../services/jobs/model-engine.js';
-import { quorate } from './in-process.js';
-import { quiet } from './jobs-command-cases.js';
+import { Jobs } from '../../../src/entries/jobs.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Queue } from '../../../src/services/jobs/queue.ts';
+import { JOB_ENGINES } from '../../../src/tools/cli/jobs/connect.ts';
+import { ModelEngine } from '../../services/jobs/model-engine.ts';
+import { quorate } from './in-process.ts';
+import { quiet } from './jobs-command-cases.ts';
 
 /** Creates an in-memory queue and mocks the command's connection to use it. */
 async function mailWith(ids: string) {

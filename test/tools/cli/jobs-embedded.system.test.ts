@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from 'vitest';
-import { openJobs } from '../../../src/entries/jobs/node.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { quiet, testJobsCommands, type JobsCliFixture } from './jobs-command-cases.js';
+import { openJobs } from '../../../src/entries/jobs/node.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { quiet, testJobsCommands, type JobsCliFixture } from './jobs-command-cases.ts';
 
 async function embedded(): Promise<JobsCliFixture> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-jobs-'));

@@ -1,13 +1,13 @@
 import { mkdir, open, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { parseCommand } from '../../../src/tools/cli/arguments.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
-import { entry, source } from '../../io/storage/records.js';
-import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-journal.js';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { parseCommand } from '../../../src/tools/cli/arguments.ts';
+import { runCommand } from '../../../src/tools/cli/run.ts';
+import { entry, source } from '../../io/storage/records.ts';
+import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-journal.ts';
 
 /** Runs a command in this process. */
 async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {

@@ -1,29 +1,29 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { configurationOf, type RaftRecord } from '../../../src/entries/raft.js';
+import { configurationOf, type RaftRecord } from '../../../src/entries/raft.ts';
 import {
   backupFileJournal,
   inspectFileJournal,
   openFileJournal,
   type FileLayer,
-} from '../../../src/entries/storage/file.js';
-import { EncryptedJournal } from '../../../src/io/storage/encrypted/encrypted-journal.js';
-import { backUp } from '../../../src/io/storage/file/backup.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { withHeader } from '../../../src/replication/consensus/leader-log/checkpoints.js';
-import { encodeRecords } from '../../../src/replication/consensus/leader-log/record-codec.js';
-import type { RestoreCommand } from '../../../src/tools/cli/arguments.js';
-import { runJournalCommand } from '../../../src/tools/cli/journal.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
-import { faultyLayer, trackingLayer, systemError } from '../../io/storage/faulty-layer.js';
+} from '../../../src/entries/storage/file.ts';
+import { EncryptedJournal } from '../../../src/io/storage/encrypted/encrypted-journal.ts';
+import { backUp } from '../../../src/io/storage/file/backup.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { withHeader } from '../../../src/replication/consensus/leader-log/checkpoints.ts';
+import { encodeRecords } from '../../../src/replication/consensus/leader-log/record-codec.ts';
+import type { RestoreCommand } from '../../../src/tools/cli/arguments.ts';
+import { runJournalCommand } from '../../../src/tools/cli/journal.ts';
+import { runCommand } from '../../../src/tools/cli/run.ts';
+import { faultyLayer, trackingLayer, systemError } from '../../io/storage/faulty-layer.ts';
 import {
   journalOptions,
   nonPrivateFilesIn,
   temporaryDirectory,
   withJournal,
-} from '../../io/storage/temporary-journal.js';
-import { latestSighupHandler, start } from './in-process.js';
+} from '../../io/storage/temporary-journal.ts';
+import { latestSighupHandler, start } from './in-process.ts';
 
 async function quorate(...args: readonly string[]): Promise<string[]> {
   let out = '';

@@ -2,15 +2,15 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Mutex } from '../../../src/entries/coordination.js';
-import type { StoreMember } from '../../../src/entries/coordination/embedded.js';
-import { openStore } from '../../../src/entries/coordination/node.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { accessOf } from '../../../src/services/coordination/embedded/access.js';
-import { parseStoreCommand } from '../../../src/tools/cli/store/arguments.js';
-import { runLocked } from '../../../src/tools/cli/store/locked-command.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { latestSighupHandler, quorate as run } from './in-process.js';
+import { Mutex } from '../../../src/entries/coordination.ts';
+import type { StoreMember } from '../../../src/entries/coordination/embedded.ts';
+import { openStore } from '../../../src/entries/coordination/node.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { accessOf } from '../../../src/services/coordination/embedded/access.ts';
+import { parseStoreCommand } from '../../../src/tools/cli/store/arguments.ts';
+import { runLocked } from '../../../src/tools/cli/store/locked-command.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { latestSighupHandler, quorate as run } from './in-process.ts';
 
 describe('quorate lock and quorate elect', () => {
   let member: string;

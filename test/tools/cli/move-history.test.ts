@@ -1,10 +1,10 @@
 import Sqlite from 'libsql';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { openApp } from '../../../src/entries/app.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { moveJobs } from '../../../src/tools/cli/move/jobs.js';
+import { openApp } from '../../../src/entries/app.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { moveJobs } from '../../../src/tools/cli/move/jobs.ts';
 
 /** Opens a source on which the job `a` with the key `ann` is running, and a target that imports history. */
 async function open() {

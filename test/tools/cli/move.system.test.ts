@@ -1,12 +1,12 @@
 import { readdir } from 'node:fs/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { budget } from '../../support/budget.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { administer, postgresUrl, startPostgres } from '../../support/servers/postgres.js';
-import { startRedis } from '../../support/servers/redis.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { availableDialects, startDatabase } from '../../services/transaction/databases.js';
-import { expectMove, expectUnfinishedJobsMove, memberUrl, runAt } from './app-cases.js';
+import { budget } from '../../support/budget.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { administer, postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
+import { startRedis } from '../../support/servers/redis.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { availableDialects, startDatabase } from '../../services/transaction/databases.ts';
+import { expectMove, expectUnfinishedJobsMove, memberUrl, runAt } from './app-cases.ts';
 
 const dialects = budget(
   availableDialects.filter((name) => name === 'postgres'),

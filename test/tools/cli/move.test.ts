@@ -1,16 +1,16 @@
 import Sqlite from 'libsql';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { openApp } from '../../../src/entries/app.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { createStore } from '../../../src/services/coordination/create-store.js';
-import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import type { CoordinationStore } from '../../../src/services/coordination/store.js';
-import type { Queue } from '../../../src/services/jobs/queue.js';
-import { moveJobs } from '../../../src/tools/cli/move/jobs.js';
-import { copyKeys } from '../../../src/tools/cli/move/keys.js';
-import { ItemsByReason, printMoveReport } from '../../../src/tools/cli/move/report.js';
+import { openApp } from '../../../src/entries/app.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { sqliteDatabase } from '../../../src/entries/sql.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { createStore } from '../../../src/services/coordination/create-store.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
+import type { CoordinationStore } from '../../../src/services/coordination/store.ts';
+import type { Queue } from '../../../src/services/jobs/queue.ts';
+import { moveJobs } from '../../../src/tools/cli/move/jobs.ts';
+import { copyKeys } from '../../../src/tools/cli/move/keys.ts';
+import { ItemsByReason, printMoveReport } from '../../../src/tools/cli/move/report.ts';
 
 /** Summarizes each remark as its names and the first clause of its reason. */
 const summarize = (remarks: ItemsByReason) =>

@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { isInstalled } from '../../support/servers/installed.js';
-import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
-import { bundledForTests } from '../../e2e/process/bundle.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { MEMBERS, Operator, SLOW_POLL, type RunningCommand } from './operator.js';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { MEMBERS, Operator, SLOW_POLL, type RunningCommand } from './operator.ts';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);
 const example = bundledForTests(['examples/shop/main.ts']);

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
-import { RaftNode } from '../../../src/entries/raft.js';
-import { defineState } from '../../../src/entries/state.js';
-import { openMemberOn } from '../../../src/entries/state/node.js';
-import { ZabNode } from '../../../src/entries/zab.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { quorate } from './in-process.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { defineState } from '../../../src/entries/state.ts';
+import { openMemberOn } from '../../../src/entries/state/node.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { quorate } from './in-process.ts';
 
 type OpenNode = Parameters<typeof openMemberOn>[1];
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { parseStoreCommand } from '../../../src/tools/cli/store/arguments.js';
-import type { StartCommand } from '../../../src/tools/cli/store/cluster-arguments.js';
-import { resolvePod } from '../../../src/tools/cli/store/stateful-set.js';
+import { parseStoreCommand } from '../../../src/tools/cli/store/arguments.ts';
+import type { StartCommand } from '../../../src/tools/cli/store/cluster-arguments.ts';
+import { resolvePod } from '../../../src/tools/cli/store/stateful-set.ts';
 
 const START = 'cluster start --id a --directory d';
 const POD = 'cluster start --directory d --stateful-set';

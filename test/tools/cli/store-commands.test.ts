@@ -2,12 +2,12 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Mutex } from '../../../src/entries/coordination.js';
-import type { StoreMember } from '../../../src/entries/coordination/embedded.js';
-import { openStore } from '../../../src/entries/coordination/node.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { quorate as run, start } from './in-process.js';
+import { Mutex } from '../../../src/entries/coordination.ts';
+import type { StoreMember } from '../../../src/entries/coordination/embedded.ts';
+import { openStore } from '../../../src/entries/coordination/node.ts';
+import { runCommand } from '../../../src/tools/cli/run.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { quorate as run, start } from './in-process.ts';
 
 describe('store commands', () => {
   let member: string;

@@ -1,6 +1,6 @@
 import { expect, onTestFinished } from 'vitest';
-import type { StreamRecord, Streams } from '../../../src/entries/stream.js';
-import { quorate, start } from './in-process.js';
+import type { StreamRecord, Streams } from '../../../src/entries/stream.ts';
+import { quorate, start } from './in-process.ts';
 
 /** A streams instance and the CLI flags that connect to it. */
 export type StreamCliFixture = readonly [streams: Streams, flags: string];

@@ -1,15 +1,15 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { connectNatsStreams } from '../../../src/entries/stream/nats.js';
-import { connectRedisStreams } from '../../../src/entries/stream/redis.js';
-import { sqlStreams } from '../../../src/entries/stream/sql.js';
-import { isThorough } from '../../support/budget.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startNats } from '../../support/servers/nats.js';
-import { startRedis } from '../../support/servers/redis.js';
-import { bundledForTests } from '../../e2e/process/bundle.js';
-import { availableDialects, startDatabase } from '../../services/transaction/databases.js';
-import { Operator } from './operator.js';
-import { quiet, exerciseStreamCommands, type StreamCliFixture } from './stream-command-cases.js';
+import { connectNatsStreams } from '../../../src/entries/stream/nats.ts';
+import { connectRedisStreams } from '../../../src/entries/stream/redis.ts';
+import { sqlStreams } from '../../../src/entries/stream/sql.ts';
+import { isThorough } from '../../support/budget.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startNats } from '../../support/servers/nats.ts';
+import { startRedis } from '../../support/servers/redis.ts';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
+import { availableDialects, startDatabase } from '../../services/transaction/databases.ts';
+import { Operator } from './operator.ts';
+import { quiet, exerciseStreamCommands, type StreamCliFixture } from './stream-command-cases.ts';
 
 async function redis(): Promise<StreamCliFixture> {
   const server = await startRedis();

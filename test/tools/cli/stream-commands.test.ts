@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { failWhen, numberStream } from '../../services/stream/number-stream.js';
-import { memoryStreams, type Streams } from '../../../src/entries/stream.js';
-import { STREAM_ENGINES } from '../../../src/tools/cli/stream/connect.js';
-import { quorate } from './in-process.js';
-import { quiet, exerciseStreamCommands } from './stream-command-cases.js';
+import { failWhen, numberStream } from '../../services/stream/number-stream.ts';
+import { memoryStreams, type Streams } from '../../../src/entries/stream.ts';
+import { STREAM_ENGINES } from '../../../src/tools/cli/stream/connect.ts';
+import { quorate } from './in-process.ts';
+import { quiet, exerciseStreamCommands } from './stream-command-cases.ts';
 
 const call = (line: string) => quorate(...`stream ${line} --member a=mock`.split(' '));
 

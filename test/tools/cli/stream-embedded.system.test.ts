@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { openStreams } from '../../../src/entries/stream/node.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { quorate } from './in-process.js';
-import { quiet, exerciseStreamCommands, type StreamCliFixture } from './stream-command-cases.js';
+import { openStreams } from '../../../src/entries/stream/node.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { quorate } from './in-process.ts';
+import { quiet, exerciseStreamCommands, type StreamCliFixture } from './stream-command-cases.ts';
 
 function folder(): string {
   const path = mkdtempSync(join(tmpdir(), 'quorate-stream-'));

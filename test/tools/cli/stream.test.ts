@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { memoryStreams, type Stream, type StreamRecord } from '../../../src/entries/stream.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
-import { parseStreamCommand, type TailAction } from '../../../src/tools/cli/stream/arguments.js';
-import { tail } from '../../../src/tools/cli/stream/tail.js';
+import { memoryStreams, type Stream, type StreamRecord } from '../../../src/entries/stream.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { runCommand } from '../../../src/tools/cli/run.ts';
+import { parseStreamCommand, type TailAction } from '../../../src/tools/cli/stream/arguments.ts';
+import { tail } from '../../../src/tools/cli/stream/tail.ts';
 
 async function quorate(call: string): Promise<[code: number, text: string]> {
   let text = '';

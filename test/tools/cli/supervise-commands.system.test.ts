@@ -4,15 +4,15 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, describe, expect, it } from 'vitest';
-import { openStore } from '../../../src/entries/coordination/node.js';
-import { AgentClient } from '../../../src/entries/supervisor.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
-import { readProcess } from '../../../src/tools/supervisor/run/processes.js';
-import { budget, isThorough } from '../../support/budget.js';
-import { bundledForTests } from '../../e2e/process/bundle.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { Agents } from '../supervisor/agents.js';
-import { quorate } from './in-process.js';
+import { openStore } from '../../../src/entries/coordination/node.ts';
+import { AgentClient } from '../../../src/entries/supervisor.ts';
+import { runCommand } from '../../../src/tools/cli/run.ts';
+import { readProcess } from '../../../src/tools/supervisor/run/processes.ts';
+import { budget, isThorough } from '../../support/budget.ts';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { Agents } from '../supervisor/agents.ts';
+import { quorate } from './in-process.ts';
 
 const agents = new Agents();
 const program = bundledForTests(['src/tools/cli/main.ts']);

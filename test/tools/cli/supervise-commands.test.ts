@@ -1,16 +1,16 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { QuorateError, systemClock } from '../../../src/entries/core.js';
-import { AgentClient } from '../../../src/entries/supervisor.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { parseSuperviseCommand } from '../../../src/tools/cli/supervise/arguments.js';
-import { readConfig } from '../../../src/tools/cli/supervise/config.js';
-import { commandGate } from '../../../src/tools/cli/supervise/gate.js';
-import { Agent } from '../../../src/tools/supervisor/agent/agent.js';
-import { Fleet } from '../../../src/tools/supervisor/fleet/fleet.js';
-import { Agents, shell } from '../supervisor/agents.js';
-import { quorate, start } from './in-process.js';
+import { QuorateError, systemClock } from '../../../src/entries/core.ts';
+import { AgentClient } from '../../../src/entries/supervisor.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { parseSuperviseCommand } from '../../../src/tools/cli/supervise/arguments.ts';
+import { readConfig } from '../../../src/tools/cli/supervise/config.ts';
+import { commandGate } from '../../../src/tools/cli/supervise/gate.ts';
+import { Agent } from '../../../src/tools/supervisor/agent/agent.ts';
+import { Fleet } from '../../../src/tools/supervisor/fleet/fleet.ts';
+import { Agents, shell } from '../supervisor/agents.ts';
+import { quorate, start } from './in-process.ts';
 
 const agents = new Agents();
 afterEach(() => void vi.restoreAllMocks());

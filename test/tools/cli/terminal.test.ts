@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
-import { eventText } from '../../../src/tools/cli/store/keys.js';
-import { escapeControls, withoutControlCodes } from '../../../src/tools/cli/terminal.js';
-import { table } from '../../../src/tools/cli/text.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { runCommand } from '../../../src/tools/cli/run.ts';
+import { eventText } from '../../../src/tools/cli/store/keys.ts';
+import { escapeControls, withoutControlCodes } from '../../../src/tools/cli/terminal.ts';
+import { table } from '../../../src/tools/cli/text.ts';
 
 it('terminal output escapes only control characters, line breaks and bidi overrides', () => {
   expect(escapeControls('a\x1b[2J\x07\x7f\x9b\r\n\t\u202e\u2028')).toBe(

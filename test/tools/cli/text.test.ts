@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { jobText, queuesText, schedulesText } from '../../../src/tools/cli/jobs/text.js';
-import { truncateCell, reportText } from '../../../src/tools/cli/text.js';
+import { jobText, queuesText, schedulesText } from '../../../src/tools/cli/jobs/text.ts';
+import { truncateCell, reportText } from '../../../src/tools/cli/text.ts';
 
 it('truncates a table cell to 60 characters', () => {
   expect([60, 61].map((length) => truncateCell('x'.repeat(length)))).toEqual(['x'.repeat(60), `${'x'.repeat(59)}…`]);

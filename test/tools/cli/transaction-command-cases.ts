@@ -1,10 +1,10 @@
 import { beforeAll, beforeEach, expect, it } from 'vitest';
-import { isQuorateError } from '../../../src/entries/core.js';
-import { TransactionTable } from '../../../src/entries/transaction.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
-import { drivers, openWithFirstDriver } from '../../../src/services/app/node/databases.js';
-import { CLI_POOL_SETTINGS } from '../../../src/tools/cli/transactions/load.js';
-import type { DatabaseFixture } from '../../services/transaction/databases.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { TransactionTable } from '../../../src/entries/transaction.ts';
+import { runCommand } from '../../../src/tools/cli/run.ts';
+import { drivers, openWithFirstDriver } from '../../../src/services/app/node/databases.ts';
+import { CLI_POOL_SETTINGS } from '../../../src/tools/cli/transactions/load.ts';
+import type { DatabaseFixture } from '../../services/transaction/databases.ts';
 
 export async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
   let [out, error] = ['', ''];

@@ -1,4 +1,4 @@
-import { onEachServer } from '../../services/transaction/databases.js';
-import { transactionCommandCases } from './transaction-command-cases.js';
+import { onEachServer } from '../../services/transaction/databases.ts';
+import { transactionCommandCases } from './transaction-command-cases.ts';
 
 onEachServer('quorate transactions', transactionCommandCases);

@@ -4,21 +4,21 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { missingPackageError } from '../../../src/base/core/optional-package.js';
-import { openMember } from '../../../src/entries/state/node.js';
+import { missingPackageError } from '../../../src/base/core/optional-package.ts';
+import { openMember } from '../../../src/entries/state/node.ts';
 import {
   replicatedTransactions,
   sqliteDatabase,
   transactionState,
   TransactionTable,
-} from '../../../src/entries/transaction.js';
-import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.js';
-import { openWithFirstDriver } from '../../../src/services/app/node/databases.js';
-import { CLI_POOL_SETTINGS } from '../../../src/tools/cli/transactions/load.js';
-import { historyText, outcomeText } from '../../../src/tools/cli/transactions/text.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { onSqlite } from '../../services/transaction/databases.js';
-import { linesOf, quorate, transactionCommandCases } from './transaction-command-cases.js';
+} from '../../../src/entries/transaction.ts';
+import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.ts';
+import { openWithFirstDriver } from '../../../src/services/app/node/databases.ts';
+import { CLI_POOL_SETTINGS } from '../../../src/tools/cli/transactions/load.ts';
+import { historyText, outcomeText } from '../../../src/tools/cli/transactions/text.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { onSqlite } from '../../services/transaction/databases.ts';
+import { linesOf, quorate, transactionCommandCases } from './transaction-command-cases.ts';
 
 onSqlite('quorate transactions', transactionCommandCases);
 

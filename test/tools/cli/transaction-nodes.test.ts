@@ -1,12 +1,12 @@
 import { hostname } from 'node:os';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { CommitNode, CommitOperator } from '../../../src/entries/transaction/commit.js';
-import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
-import { MAX_SHOWN } from '../../../src/services/transaction/commit/operator.js';
-import { runCommand } from '../../../src/tools/cli/run.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { CommitNode, CommitOperator } from '../../../src/entries/transaction/commit.ts';
+import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { MAX_SHOWN } from '../../../src/services/transaction/commit/operator.ts';
+import { runCommand } from '../../../src/tools/cli/run.ts';
 
 let transport: TcpTransport;
 let bank: CommitNode;

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { AbsenceTracker } from '../../../src/tools/inspect/absence-tracker.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { AbsenceTracker } from '../../../src/tools/inspect/absence-tracker.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 /** Creates a tracker for a mock node `a`. `during` overrides the node's status and advances the clock. */
 function createTracker(peers?: object[]) {

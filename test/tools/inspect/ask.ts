@@ -1,4 +1,4 @@
-import type { Inspection } from '../../../src/entries/inspect.js';
+import type { Inspection } from '../../../src/entries/inspect.ts';
 
 /** A valid access token. */
 export const TOKEN = 'a-token-of-a-test';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { and, choose, flexible, or, weighted } from '../../../src/entries/quorum.js';
-import { majorityFaultTolerance, buildClusterView, type LogStatus } from '../../../src/tools/inspect/cluster.js';
-import { readLogStatus } from '../../../src/tools/inspect/log-status.js';
+import { and, choose, flexible, or, weighted } from '../../../src/entries/quorum.ts';
+import { majorityFaultTolerance, buildClusterView, type LogStatus } from '../../../src/tools/inspect/cluster.ts';
+import { readLogStatus } from '../../../src/tools/inspect/log-status.ts';
 
 it.each([
   [5, 5, 2],

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { inspect, type CommandRecord, type Inspection, type PartCommand } from '../../../src/entries/inspect.js';
-import { MAX_RUNNING } from '../../../src/tools/inspect/commands.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { ask, bearer, command, TOKEN } from './ask.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { inspect, type CommandRecord, type Inspection, type PartCommand } from '../../../src/entries/inspect.ts';
+import { MAX_RUNNING } from '../../../src/tools/inspect/commands.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { ask, bearer, command, TOKEN } from './ask.ts';
 
 /** Creates an inspection with a single command, and collects its audit records. */
 function withCommand(run: PartCommand['run'], args: PartCommand['args'] = {}): [Inspection, CommandRecord[]] {

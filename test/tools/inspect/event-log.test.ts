@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { EventStreams, MAX_STREAMS } from '../../../src/tools/inspect/event-streams.js';
-import { EventLog, MAX_RETAINED_EVENTS, readEvents, SHARED_EVENTS } from '../../../src/tools/inspect/events.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { EventStreams, MAX_STREAMS } from '../../../src/tools/inspect/event-streams.ts';
+import { EventLog, MAX_RETAINED_EVENTS, readEvents, SHARED_EVENTS } from '../../../src/tools/inspect/events.ts';
 
 const EVENT = { name: 'changed', message: 'it changed' };
 const LAST = MAX_RETAINED_EVENTS + 37;

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { inspect, type Inspection, type Part, type PartEvent } from '../../../src/entries/inspect.js';
-import { MAX_QUEUED, MAX_STREAMS } from '../../../src/tools/inspect/event-streams.js';
-import { MAX_RETAINED_EVENTS } from '../../../src/tools/inspect/events.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { ask } from './ask.js';
+import { inspect, type Inspection, type Part, type PartEvent } from '../../../src/entries/inspect.ts';
+import { MAX_QUEUED, MAX_STREAMS } from '../../../src/tools/inspect/event-streams.ts';
+import { MAX_RETAINED_EVENTS } from '../../../src/tools/inspect/events.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { ask } from './ask.ts';
 
 /** Creates a part that emits events on demand. */
 function emittingPart(): { readonly part: Part; tell(name: string): void } {

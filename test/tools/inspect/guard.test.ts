@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { inspect, type Part } from '../../../src/entries/inspect.js';
-import { MAX_BODY_BYTES } from '../../../src/tools/inspect/handler.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { ask, bearer, command, TOKEN } from './ask.js';
+import { inspect, type Part } from '../../../src/entries/inspect.ts';
+import { MAX_BODY_BYTES } from '../../../src/tools/inspect/handler.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { ask, bearer, command, TOKEN } from './ask.ts';
 
 const part: Part = { status: () => ({ count: 1 }) };
 

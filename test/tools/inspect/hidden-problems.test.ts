@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { openCoordinator, saga } from 'quorate/transaction';
-import { partsOf } from '../../../src/services/app/create-app.js';
-import { openIncident } from './incident.js';
+import { partsOf } from '../../../src/services/app/create-app.ts';
+import { openIncident } from './incident.ts';
 
 const fail = () => Promise.reject(new Error('down'));
 const order = saga('order', async (step) => {

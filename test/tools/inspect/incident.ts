@@ -1,9 +1,9 @@
 import { onTestFinished } from 'vitest';
 import { openApp } from 'quorate/app';
 import { inspect, type InspectOptions } from 'quorate/inspect';
-import { drive } from '../../services/jobs/drive.js';
-import { FlushingClock } from '../queues.js';
-import { ask, bearer, TOKEN } from './ask.js';
+import { drive } from '../../services/jobs/drive.ts';
+import { FlushingClock } from '../queues.ts';
+import { ask, bearer, TOKEN } from './ask.ts';
 
 /** An app in virtual time with its status page. */
 export async function openIncident(options: InspectOptions = { token: TOKEN }) {

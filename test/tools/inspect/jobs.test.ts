@@ -1,18 +1,18 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../src/entries/core.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
 import {
   inspect,
   type Inspection,
   type InspectOptions,
   type JobsView,
   type QueueView,
-} from '../../../src/entries/inspect.js';
-import { openJobsReplica } from '../../../src/entries/jobs/embedded.js';
-import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { QueuesFixture } from '../queues.js';
-import { ask, bearer, command, TOKEN } from './ask.js';
+} from '../../../src/entries/inspect.ts';
+import { openJobsReplica } from '../../../src/entries/jobs/embedded.ts';
+import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { QueuesFixture } from '../queues.ts';
+import { ask, bearer, command, TOKEN } from './ask.ts';
 
 interface JobsPartStatus {
   readonly kind: string;

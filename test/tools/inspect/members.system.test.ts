@@ -6,14 +6,14 @@ import {
   type Inspection,
   type MemberView,
   type PartEvent,
-} from '../../../src/entries/inspect.js';
-import { defineState, map } from '../../../src/entries/state.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { readEvents, SHARED_EVENTS } from '../../../src/tools/inspect/events.js';
-import { logKind } from '../../../src/tools/inspect/kinds/log.js';
-import { toJson } from '../../../src/tools/inspect/to-json.js';
-import { StateCluster } from '../../replication/state/cluster.js';
-import { ask } from './ask.js';
+} from '../../../src/entries/inspect.ts';
+import { defineState, map } from '../../../src/entries/state.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { readEvents, SHARED_EVENTS } from '../../../src/tools/inspect/events.ts';
+import { logKind } from '../../../src/tools/inspect/kinds/log.ts';
+import { toJson } from '../../../src/tools/inspect/to-json.ts';
+import { StateCluster } from '../../replication/state/cluster.ts';
+import { ask } from './ask.ts';
 
 const state = defineState(
   { values: map<string, number>() },

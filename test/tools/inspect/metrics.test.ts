@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { inspect } from '../../../src/entries/inspect.js';
-import { counter, Metrics } from '../../../src/entries/metrics.js';
-import { ask } from './ask.js';
+import { inspect } from '../../../src/entries/inspect.ts';
+import { counter, Metrics } from '../../../src/entries/metrics.ts';
+import { ask } from './ask.ts';
 
 it.each([
   ['text/plain;version=0.0.4', 'text/plain; version=0.0.4; charset=utf-8'],

@@ -3,13 +3,13 @@ import fs from 'node:fs/promises';
 import { request, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock } from '../../../src/entries/core.js';
-import { inspect, type InspectOptions, type Part } from '../../../src/entries/inspect.js';
-import { inspectionListener, openInspection, type OpenInspectionOptions } from '../../../src/entries/inspect/node.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { disksPart } from '../../../src/tools/inspect/node/parts.js';
-import { bearer, TOKEN } from './ask.js';
-import { listen } from './serve.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import { inspect, type InspectOptions, type Part } from '../../../src/entries/inspect.ts';
+import { inspectionListener, openInspection, type OpenInspectionOptions } from '../../../src/entries/inspect/node.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { disksPart } from '../../../src/tools/inspect/node/parts.ts';
+import { bearer, TOKEN } from './ask.ts';
+import { listen } from './serve.ts';
 
 const part: Part = { status: () => ({ count: 1 }) };
 

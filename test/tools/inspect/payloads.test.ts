@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { inspect, type InspectOptions } from 'quorate/inspect';
 import { saga } from 'quorate/transaction';
-import { TOKEN } from './ask.js';
-import { openIncident } from './incident.js';
+import { TOKEN } from './ask.ts';
+import { openIncident } from './incident.ts';
 
 const DEAD = ['DEAD-DATA', 'DEAD-HEADER', 'DEAD-INPUT'];
 const LIVE = ['JOB-INPUT', 'JOB-RESULT', 'SAGA-EVENT', 'SAGA-INPUT', 'SAGA-RESULT', 'SAGA-STEP', 'STUCK-DATA'];

@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred, sleep } from '../../../src/base/waiting/index.js';
-import { inspect, type ClusterView, type Part } from '../../../src/entries/inspect.js';
-import { MemoryNetwork } from '../../../src/io/transport/memory.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Peers, type PeerRequest } from '../../../src/tools/inspect/peers.js';
-import { ask, bearer, TOKEN } from './ask.js';
+import { deferred, sleep } from '../../../src/base/waiting/index.ts';
+import { inspect, type ClusterView, type Part } from '../../../src/entries/inspect.ts';
+import { MemoryNetwork } from '../../../src/io/transport/memory.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Peers, type PeerRequest } from '../../../src/tools/inspect/peers.ts';
+import { ask, bearer, TOKEN } from './ask.ts';
 
 const POST = { method: 'POST', headers: { ...bearer, 'content-type': 'application/json' } };
 const REQUEST: PeerRequest = { method: 'GET', path: '/status', authorization: null, body: '' };

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { inspect, type Part } from '../../../src/entries/inspect.js';
-import { defineState, map } from '../../../src/entries/state.js';
-import { StateCluster } from '../../replication/state/cluster.js';
-import { VirtualTime } from '../../support/virtual-time.js';
-import { ask } from './ask.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { inspect, type Part } from '../../../src/entries/inspect.ts';
+import { defineState, map } from '../../../src/entries/state.ts';
+import { StateCluster } from '../../replication/state/cluster.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
+import { ask } from './ask.ts';
 
 const state = defineState({ values: map<string, number>() }, {}, {});
 const part: Part = { status: () => ({}) };

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { FinalError, saga } from 'quorate/transaction';
-import { runRetriesNow } from '../../../src/services/jobs/operate.js';
-import { drive } from '../../services/jobs/drive.js';
-import { openIncident } from './incident.js';
+import { runRetriesNow } from '../../../src/services/jobs/operate.ts';
+import { drive } from '../../services/jobs/drive.ts';
+import { openIncident } from './incident.ts';
 
 const BACKOFF = { backoffMs: 3_600_000, maxBackoffMs: 3_600_000 };
 const fail = () => Promise.reject(new Error('down'));

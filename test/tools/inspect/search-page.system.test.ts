@@ -3,10 +3,10 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { openApp, type App } from 'quorate/app';
 import { openInspection } from 'quorate/inspect/node';
 import { FinalError, saga } from 'quorate/transaction';
-import { findProgram, isInstalled } from '../../support/servers/installed.js';
-import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
-import { TOKEN } from './ask.js';
-import { ORDER, startOrderIncident } from './order-incident.js';
+import { findProgram, isInstalled } from '../../support/servers/installed.ts';
+import { postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
+import { TOKEN } from './ask.ts';
+import { ORDER, startOrderIncident } from './order-incident.ts';
 
 const quiet = { onError() {}, log() {} };
 

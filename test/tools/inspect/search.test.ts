@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { inspect } from 'quorate/inspect';
 import { FinalError, saga } from 'quorate/transaction';
-import { runRetriesNow } from '../../../src/services/jobs/operate.js';
-import { drive } from '../../services/jobs/drive.js';
-import { QueuesFixture } from '../queues.js';
-import { ask, command } from './ask.js';
-import { openIncident } from './incident.js';
-import { ORDER, startOrderIncident } from './order-incident.js';
+import { runRetriesNow } from '../../../src/services/jobs/operate.ts';
+import { drive } from '../../services/jobs/drive.ts';
+import { QueuesFixture } from '../queues.ts';
+import { ask, command } from './ask.ts';
+import { openIncident } from './incident.ts';
+import { ORDER, startOrderIncident } from './order-incident.ts';
 
 const HOUR_MS = 3_600_000;
 const BACKOFF = { backoffMs: HOUR_MS, maxBackoffMs: HOUR_MS };

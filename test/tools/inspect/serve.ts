@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.js';
+import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.ts';
 
 /** Serves `listener` until the test ends, and returns its URL. */
 export async function listen(listener: RequestListener): Promise<string> {

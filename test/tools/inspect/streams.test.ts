@@ -1,16 +1,16 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { memoryStore } from '../../../src/entries/coordination.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
 import {
   inspect,
   type Inspection,
   type InspectOptions,
   type PartsOrEngines,
   type StreamsView,
-} from '../../../src/entries/inspect.js';
-import { openShards } from '../../../src/entries/shards.js';
-import { drive } from '../../services/jobs/drive.js';
-import { StreamsFixture } from '../streams.js';
-import { ask, command, TOKEN } from './ask.js';
+} from '../../../src/entries/inspect.ts';
+import { openShards } from '../../../src/entries/shards.ts';
+import { drive } from '../../services/jobs/drive.ts';
+import { StreamsFixture } from '../streams.ts';
+import { ask, command, TOKEN } from './ask.ts';
 
 class InspectedStreams extends StreamsFixture {
   open(parts: PartsOrEngines = { part: this.streams }, options: InspectOptions = {}): Inspection {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { toJson } from '../../../src/tools/inspect/to-json.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { toJson } from '../../../src/tools/inspect/to-json.ts';
 
 it.each([
   ['a bigint as a string', 2n ** 64n, '18446744073709551616'],

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { inspect } from '../../../src/entries/inspect.js';
-import { Metrics, transactionMetrics } from '../../../src/entries/metrics.js';
-import { historyText, listText } from '../../../src/tools/cli/transactions/text.js';
-import { DAY, waitingSagas } from '../sagas.js';
-import { ask } from './ask.js';
+import { inspect } from '../../../src/entries/inspect.ts';
+import { Metrics, transactionMetrics } from '../../../src/entries/metrics.ts';
+import { historyText, listText } from '../../../src/tools/cli/transactions/text.ts';
+import { DAY, waitingSagas } from '../sagas.ts';
+import { ask } from './ask.ts';
 
 describe('transaction operator', () => {
   it('lists what sagas are waiting for, loading steps only for the waiting sagas', async () => {

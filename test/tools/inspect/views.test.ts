@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { inspect } from 'quorate/inspect';
 import { FinalError, saga } from 'quorate/transaction';
-import { partsOf } from '../../../src/services/app/create-app.js';
-import { operatorStores } from '../../../src/services/transaction/coordinator/operator.js';
-import { QueuesFixture } from '../queues.js';
-import { waitingSagas } from '../sagas.js';
-import { ask } from './ask.js';
-import { openIncident } from './incident.js';
+import { partsOf } from '../../../src/services/app/create-app.ts';
+import { operatorStores } from '../../../src/services/transaction/coordinator/operator.ts';
+import { QueuesFixture } from '../queues.ts';
+import { waitingSagas } from '../sagas.ts';
+import { ask } from './ask.ts';
+import { openIncident } from './incident.ts';
 
 const ids = Array.from({ length: 30 }, (_, index) => `id/${index + 10}`);
 const fail = (message = 'down') => Promise.reject(new Error(message));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { Capacity } from '../../../src/replication/state/capacity.js';
-import { capacityMetrics } from '../../../src/tools/metrics/collectors/capacity.js';
-import { Metrics } from '../../../src/tools/metrics/metrics.js';
+import type { Capacity } from '../../../src/replication/state/capacity.ts';
+import { capacityMetrics } from '../../../src/tools/metrics/collectors/capacity.ts';
+import { Metrics } from '../../../src/tools/metrics/metrics.ts';
 
 function samplesOf(status: { capacity?: Capacity[] }): string[] {
   const metrics = new Metrics();

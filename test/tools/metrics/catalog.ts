@@ -25,8 +25,8 @@ import {
   transportMetrics,
   workerMetrics,
   type Metric,
-} from '../../../src/entries/metrics.js';
-import { ownMetrics } from '../../../src/tools/metrics/metrics.js';
+} from '../../../src/entries/metrics.ts';
+import { ownMetrics } from '../../../src/tools/metrics/metrics.ts';
 
 /** A placeholder source. It is never read, because only the metric definitions are needed. */
 const stub = {} as never;

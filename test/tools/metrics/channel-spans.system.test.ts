@@ -1,16 +1,16 @@
 import * as api from '@opentelemetry/api';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openRequests, type RequestHandler, type Requests } from '../../../src/entries/host.js';
-import { callSpans } from '../../../src/entries/metrics.js';
-import { MultiPaxosNode, type MultiPaxosNodeOptions } from '../../../src/entries/paxos.js';
-import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
-import { defineState, map, type StateClient } from '../../../src/entries/state.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { line, startLogCluster } from '../../replication/log/log-cluster.js';
-import { startCluster } from '../../replication/raft/node-cluster.js';
-import { StateCluster } from '../../replication/state/cluster.js';
-import { StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
-import { Traces } from './real-opentelemetry.js';
+import { openRequests, type RequestHandler, type Requests } from '../../../src/entries/host.ts';
+import { callSpans } from '../../../src/entries/metrics.ts';
+import { MultiPaxosNode, type MultiPaxosNodeOptions } from '../../../src/entries/paxos.ts';
+import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.ts';
+import { defineState, map, type StateClient } from '../../../src/entries/state.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { line, startLogCluster } from '../../replication/log/log-cluster.ts';
+import { startCluster } from '../../replication/raft/node-cluster.ts';
+import { StateCluster } from '../../replication/state/cluster.ts';
+import { StoreCluster } from '../../services/coordination/embedded/store-cluster.ts';
+import { Traces } from './real-opentelemetry.ts';
 
 const state = defineState(
   { values: map<string, number>() },

@@ -1,7 +1,7 @@
 import { channel } from 'node:diagnostics_channel';
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { Traces } from './real-opentelemetry.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { Traces } from './real-opentelemetry.ts';
 
 type Run = () => Promise<unknown>;
 const noop: Run = () => Promise.resolve();

@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { RoundRobin } from '../../../src/entries/balancer.js';
-import { ConnectionLimits, HealthGate } from '../../../src/entries/balancer/layers.js';
-import { Cache } from '../../../src/entries/cache.js';
-import { Mutex } from '../../../src/entries/coordination.js';
-import { openStore } from '../../../src/entries/coordination/node.js';
-import { Heartbeats } from '../../../src/entries/detector/heartbeats.js';
-import { balancedFetch } from '../../../src/entries/http.js';
+import { RoundRobin } from '../../../src/entries/balancer.ts';
+import { ConnectionLimits, HealthGate } from '../../../src/entries/balancer/layers.ts';
+import { Cache } from '../../../src/entries/cache.ts';
+import { Mutex } from '../../../src/entries/coordination.ts';
+import { openStore } from '../../../src/entries/coordination/node.ts';
+import { Heartbeats } from '../../../src/entries/detector/heartbeats.ts';
+import { balancedFetch } from '../../../src/entries/http.ts';
 import {
   balancerMetrics,
   breakerMetrics,
@@ -21,16 +21,16 @@ import {
   serverMetrics,
   sessionMetrics,
   storeMetrics,
-} from '../../../src/entries/metrics.js';
-import { CircuitBreaker, ConcurrencyLimiter, RateLimiter } from '../../../src/entries/resilience.js';
-import { callMetrics, type CallContext } from '../../../src/entries/rpc.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { groupOf } from '../../replication/membership/members.js';
-import { ids, StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
-import { catalog } from './catalog.js';
-import { valuesOf, type Values } from './values.js';
+} from '../../../src/entries/metrics.ts';
+import { CircuitBreaker, ConcurrencyLimiter, RateLimiter } from '../../../src/entries/resilience.ts';
+import { callMetrics, type CallContext } from '../../../src/entries/rpc.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { groupOf } from '../../replication/membership/members.ts';
+import { ids, StoreCluster } from '../../services/coordination/embedded/store-cluster.ts';
+import { catalog } from './catalog.ts';
+import { valuesOf, type Values } from './values.ts';
 
 /** Sums the series whose names start with `prefix`. */
 function sumOf(values: Values, prefix: string): number {

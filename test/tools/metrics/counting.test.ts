@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { countInBackground } from '../../../src/tools/metrics/collectors/counting.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { countInBackground } from '../../../src/tools/metrics/collectors/counting.ts';
 
 async function startCounting() {
   const clock = new VirtualClock();

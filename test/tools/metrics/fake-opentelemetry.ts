@@ -1,4 +1,4 @@
-import type { OtelApi } from '../../../src/tools/metrics/opentelemetry/api.js';
+import type { OtelApi } from '../../../src/tools/metrics/opentelemetry/api.ts';
 
 const SHARED = Symbol.for('opentelemetry.js.api.1');
 

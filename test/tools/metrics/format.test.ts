@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Histogram } from '../../../src/entries/core.js';
+import { Histogram } from '../../../src/entries/core.ts';
 import {
   collector,
   counter,
@@ -8,8 +8,8 @@ import {
   Metrics,
   type Metric,
   type MetricValue,
-} from '../../../src/entries/metrics.js';
-import { catchWarnings } from '../../support/warnings.js';
+} from '../../../src/entries/metrics.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 const OPEN = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
 const TEXT = 'text/plain; version=0.0.4; charset=utf-8';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { catalog } from './catalog.js';
+import { catalog } from './catalog.ts';
 
 /** The table rows that the guide must contain: name, type, labels and help text. */
 const rows = Object.entries(catalog).flatMap(([collector, metrics]) =>

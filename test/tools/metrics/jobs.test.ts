@@ -1,13 +1,13 @@
 import * as api from '@opentelemetry/api';
 import { describe, expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { jobMetrics, Metrics, workerMetrics, type CountingOptions } from '../../../src/entries/metrics.js';
-import { retryDead } from '../../../src/services/jobs/operate.js';
-import { claimOf } from '../../services/jobs/embedded/job-builders.js';
-import { QueuesFixture } from '../queues.js';
-import { Traces } from './real-opentelemetry.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
+import { jobMetrics, Metrics, workerMetrics, type CountingOptions } from '../../../src/entries/metrics.ts';
+import { retryDead } from '../../../src/services/jobs/operate.ts';
+import { claimOf } from '../../services/jobs/embedded/job-builders.ts';
+import { QueuesFixture } from '../queues.ts';
+import { Traces } from './real-opentelemetry.ts';
 
 const linesOf = (metrics: Metrics): string[] =>
   metrics

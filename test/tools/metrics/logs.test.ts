@@ -2,10 +2,10 @@ import { EventEmitter } from 'node:events';
 import { Writable } from 'node:stream';
 import { Console } from 'node:console';
 import { describe, expect, it, vi } from 'vitest';
-import { Heartbeats } from '../../../src/entries/detector/heartbeats.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { groupOf } from '../../replication/membership/members.js';
+import { Heartbeats } from '../../../src/entries/detector/heartbeats.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { groupOf } from '../../replication/membership/members.ts';
 import {
   consoleLog,
   countLines,
@@ -14,8 +14,8 @@ import {
   Metrics,
   pinoLog,
   winstonLog,
-} from '../../../src/entries/metrics.js';
-import { StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
+} from '../../../src/entries/metrics.ts';
+import { StoreCluster } from '../../services/coordination/embedded/store-cluster.ts';
 
 /** Creates stub functions that record their name and arguments in `calls`. */
 function callRecorder(): {

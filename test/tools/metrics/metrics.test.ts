@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Histogram } from '../../../src/entries/core.js';
+import { Histogram } from '../../../src/entries/core.ts';
 import {
   collector,
   counter,
@@ -9,7 +9,7 @@ import {
   renderMetrics,
   type Collector,
   type Metric,
-} from '../../../src/entries/metrics.js';
+} from '../../../src/entries/metrics.ts';
 
 const jobs = (count: number): Collector<number> => ({
   read: () => count,

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Histogram } from '../../../src/entries/core.js';
+import { Histogram } from '../../../src/entries/core.ts';
 import {
   callSpans,
   collector,
@@ -8,11 +8,11 @@ import {
   gauge,
   histogram,
   Metrics,
-} from '../../../src/entries/metrics.js';
-import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { FakeOpenTelemetry } from './fake-opentelemetry.js';
+} from '../../../src/entries/metrics.ts';
+import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { FakeOpenTelemetry } from './fake-opentelemetry.ts';
 
 let telemetry: FakeOpenTelemetry;
 const warnings: string[] = [];

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { catalog } from './catalog.js';
-import { dashboard, queries, rules } from './operations.js';
+import { catalog } from './catalog.ts';
+import { dashboard, queries, rules } from './operations.ts';
 
 /** The names of all series that the library can export. */
 const series = Object.values(catalog)

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { collector, counter, gauge, histogram, Metrics, registerMetrics } from '../../../src/entries/metrics.js';
+import { collector, counter, gauge, histogram, Metrics, registerMetrics } from '../../../src/entries/metrics.ts';
 
 interface Registered {
   readonly name: string;

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { openStore } from '../../../src/entries/coordination/node.js';
-import { Histogram } from '../../../src/entries/core.js';
+import { openStore } from '../../../src/entries/coordination/node.ts';
+import { Histogram } from '../../../src/entries/core.ts';
 import {
   counter,
   gauge,
@@ -13,12 +13,12 @@ import {
   sessionMetrics,
   storeMetrics,
   transportMetrics,
-} from '../../../src/entries/metrics.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { freePorts } from '../../e2e/process/free-ports.js';
-import { ALERTS, queries } from './operations.js';
-import { promtool } from './promtool.js';
+} from '../../../src/entries/metrics.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { freePorts } from '../../e2e/process/free-ports.ts';
+import { ALERTS, queries } from './operations.ts';
+import { promtool } from './promtool.ts';
 
 describe.runIf(isInstalled('prometheus'))('promtool', () => {
   it('passes the unit tests of the alert rules', () => {

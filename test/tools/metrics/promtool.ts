@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { findProgram } from '../../support/servers/installed.js';
+import { findProgram } from '../../support/servers/installed.ts';
 
 /** Runs `promtool` and returns its errors and warnings, or an empty string if there are none. */
 export function promtool(args: readonly string[], input = ''): string {

@@ -6,7 +6,7 @@ import {
   type ReadableSpan,
 } from '@opentelemetry/sdk-trace-node';
 import { onTestFinished } from 'vitest';
-import { channelSpans } from '../../../src/entries/metrics.js';
+import { channelSpans } from '../../../src/entries/metrics.ts';
 
 /** Runs the real OpenTelemetry SDK with `channelSpans` until the test ends. */
 export class Traces {

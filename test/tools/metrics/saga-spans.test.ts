@@ -1,7 +1,7 @@
 import * as api from '@opentelemetry/api';
 import { describe, expect, it, vi } from 'vitest';
-import { Mutex } from '../../../src/entries/coordination.js';
-import { jobMetrics } from '../../../src/entries/metrics.js';
+import { Mutex } from '../../../src/entries/coordination.ts';
+import { jobMetrics } from '../../../src/entries/metrics.ts';
 import {
   BranchFence,
   inDatabase,
@@ -10,12 +10,12 @@ import {
   saga,
   transactionState,
   TransactionTable,
-} from '../../../src/entries/transaction.js';
-import { StateCluster } from '../../replication/state/cluster.js';
-import { inCluster } from '../../services/app/embedded/cluster.js';
-import { Scene } from '../../services/transaction/coordinator/scene.js';
-import { onSqlite } from '../../services/transaction/databases.js';
-import { Traces } from './real-opentelemetry.js';
+} from '../../../src/entries/transaction.ts';
+import { StateCluster } from '../../replication/state/cluster.ts';
+import { inCluster } from '../../services/app/embedded/cluster.ts';
+import { Scene } from '../../services/transaction/coordinator/scene.ts';
+import { onSqlite } from '../../services/transaction/databases.ts';
+import { Traces } from './real-opentelemetry.ts';
 
 const RUN = 'request > start order > run order';
 const noop = (): void => {};

@@ -15,9 +15,9 @@ import {
   transactionMetrics,
   transportMetrics,
   workerMetrics,
-} from '../../../src/entries/metrics.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { valuesOf } from './values.js';
+} from '../../../src/entries/metrics.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { valuesOf } from './values.ts';
 
 /** Mocks a component with this status. Tests use distinct numbers, to catch a metric that reads the wrong field. */
 const partWith = (status: object) => ({ status: () => status, contents: () => status, members: () => [] }) as never;

@@ -1,8 +1,8 @@
 import * as api from '@opentelemetry/api';
 import { describe, expect, it } from 'vitest';
-import { consumerMetrics, Metrics, shardMetrics, streamMetrics, type Collector } from '../../../src/entries/metrics.js';
-import { StreamsFixture } from '../streams.js';
-import { Traces } from './real-opentelemetry.js';
+import { consumerMetrics, Metrics, shardMetrics, streamMetrics, type Collector } from '../../../src/entries/metrics.ts';
+import { StreamsFixture } from '../streams.ts';
+import { Traces } from './real-opentelemetry.ts';
 
 function linesOf<Source>(collector: Collector<Source>): string[] {
   const metrics = new Metrics();

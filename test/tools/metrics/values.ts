@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { Metrics, type Collector } from '../../../src/entries/metrics.js';
+import { Metrics, type Collector } from '../../../src/entries/metrics.ts';
 
 export type Values = Readonly<Record<string, number>>;
 

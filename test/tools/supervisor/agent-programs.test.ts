@@ -2,13 +2,13 @@ import fs, { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock } from '../../../src/entries/core.js';
-import { AgentClient, type Agent, type AgentOptions, type ProgramOptions } from '../../../src/entries/supervisor.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Mailbox } from '../../../src/tools/supervisor/agent/state-files.js';
-import type { Exit } from '../../../src/tools/supervisor/restarts/supervision.js';
-import { Run } from '../../../src/tools/supervisor/run/run.js';
-import { Agents, statusOf } from './agents.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import { AgentClient, type Agent, type AgentOptions, type ProgramOptions } from '../../../src/entries/supervisor.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Mailbox } from '../../../src/tools/supervisor/agent/state-files.ts';
+import type { Exit } from '../../../src/tools/supervisor/restarts/supervision.ts';
+import { Run } from '../../../src/tools/supervisor/run/run.ts';
+import { Agents, statusOf } from './agents.ts';
 
 const agents = new Agents();
 const { signal } = new AbortController();

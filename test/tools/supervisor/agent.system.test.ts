@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { inspect } from '../../../src/entries/inspect.js';
-import { type ProgramOptions } from '../../../src/entries/supervisor.js';
-import { Agents, countProcesses, nextEvent, outputOf, shell, statusOf } from './agents.js';
+import { inspect } from '../../../src/entries/inspect.ts';
+import { type ProgramOptions } from '../../../src/entries/supervisor.ts';
+import { Agents, countProcesses, nextEvent, outputOf, shell, statusOf } from './agents.ts';
 
 const agents = new Agents();
 const SLEEP = 'exec sleep 1000';

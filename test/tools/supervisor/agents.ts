@@ -8,8 +8,8 @@ import {
   type AgentEvent,
   type AgentOptions,
   type ProgramStatus,
-} from '../../../src/entries/supervisor.js';
-import { findProcessTree } from '../../../src/tools/supervisor/run/processes.js';
+} from '../../../src/entries/supervisor.ts';
+import { findProcessTree } from '../../../src/tools/supervisor/run/processes.ts';
 
 /** Tracks agents and temporary folders, and cleans up the agents, their programs and the folders after each test. */
 export class Agents {

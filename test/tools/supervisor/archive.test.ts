@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isWorthRetrying } from '../../../src/tools/supervisor/agent/archive.js';
+import { isWorthRetrying } from '../../../src/tools/supervisor/agent/archive.ts';
 
 it('a download is retried only after a network error, status 429 or a server error', () => {
   const temporary = [new TypeError('fetch failed'), { status: 429 }, { status: 500 }];

@@ -6,7 +6,7 @@ import {
   toStartSpec,
   withTarget,
   type ChangeMember,
-} from '../../../src/tools/supervisor/rollout/changes.js';
+} from '../../../src/tools/supervisor/rollout/changes.ts';
 
 const OLD = toStartSpec({ command: ['web'], env: { A: '1', B: '2' } }, '1');
 const FIRST = initialChangeRecord({ web: OLD });

@@ -1,13 +1,13 @@
 import { onTestFinished } from 'vitest';
-import { memoryStore } from '../../../src/entries/coordination.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
 import {
   Fleet,
   type Agent,
   type FleetOptions,
   type FleetProgram,
   type ProgramOptions,
-} from '../../../src/entries/supervisor.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+} from '../../../src/entries/supervisor.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 const START_MS = 1000;
 export const HOSTS = ['a', 'b', 'c'];

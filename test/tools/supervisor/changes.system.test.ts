@@ -4,9 +4,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Agent, AgentOptions, ProgramOptions } from '../../../src/entries/supervisor.js';
-import { Agents, shell, statusOf } from './agents.js';
-import { FleetChangeFixture } from './changes-setup.js';
+import type { Agent, AgentOptions, ProgramOptions } from '../../../src/entries/supervisor.ts';
+import { Agents, shell, statusOf } from './agents.ts';
+import { FleetChangeFixture } from './changes-setup.ts';
 
 const agents = new Agents();
 const QUICK = { canaryMs: 0, settleMs: 0, watchMs: 0 };

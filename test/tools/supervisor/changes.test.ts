@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Election } from '../../../src/entries/coordination.js';
-import { FleetChangeFixture } from './changes-setup.js';
+import { Election } from '../../../src/entries/coordination.ts';
+import { FleetChangeFixture } from './changes-setup.ts';
 
 describe('a plan that restarts programs', () => {
   it('is applied one host at a time', async () => {

@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Controller } from '../../../src/tools/supervisor/fleet/controller.js';
-import type { FleetView } from '../../../src/tools/supervisor/fleet/view.js';
-import { checkRollout } from '../../../src/tools/supervisor/rollout/rollout.js';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Controller } from '../../../src/tools/supervisor/fleet/controller.ts';
+import type { FleetView } from '../../../src/tools/supervisor/fleet/view.ts';
+import { checkRollout } from '../../../src/tools/supervisor/rollout/rollout.ts';
 
 const { signal } = new AbortController();
 const BEGUN: FleetView = {

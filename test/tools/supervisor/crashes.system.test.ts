@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { budget } from '../../support/budget.js';
-import { bundledForTests } from '../../e2e/process/bundle.js';
-import { Agents } from './agents.js';
+import { budget } from '../../support/budget.ts';
+import { bundledForTests } from '../../e2e/process/bundle.ts';
+import { Agents } from './agents.ts';
 
 const agents = new Agents();
 const program = bundledForTests(['test/tools/supervisor/upgrading-agent.ts']);

@@ -7,11 +7,11 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { AgentClient } from '../../../src/entries/supervisor.js';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { download } from '../../../src/tools/supervisor/agent/archive.js';
-import { checkDeploy } from '../../../src/tools/supervisor/agent/source.js';
-import { Agents } from './agents.js';
+import { AgentClient } from '../../../src/entries/supervisor.ts';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { download } from '../../../src/tools/supervisor/agent/archive.ts';
+import { checkDeploy } from '../../../src/tools/supervisor/agent/source.ts';
+import { Agents } from './agents.ts';
 
 const agents = new Agents();
 const OTHER = 'a'.repeat(64);

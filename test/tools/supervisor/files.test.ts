@@ -2,11 +2,11 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSy
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Mailbox, readJson } from '../../../src/tools/supervisor/agent/state-files.js';
-import { NOTIFY_VARIABLE, notifySupervisor, parseNotice } from '../../../src/tools/supervisor/notify.js';
-import { readClaim } from '../../../src/tools/supervisor/run/launch.js';
-import { limitOutput, RunFolders } from '../../../src/tools/supervisor/run/run-folders.js';
-import { Agents } from './agents.js';
+import { Mailbox, readJson } from '../../../src/tools/supervisor/agent/state-files.ts';
+import { NOTIFY_VARIABLE, notifySupervisor, parseNotice } from '../../../src/tools/supervisor/notify.ts';
+import { readClaim } from '../../../src/tools/supervisor/run/launch.ts';
+import { limitOutput, RunFolders } from '../../../src/tools/supervisor/run/run-folders.ts';
+import { Agents } from './agents.ts';
 
 const agents = new Agents();
 

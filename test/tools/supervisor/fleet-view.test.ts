@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { withSource } from '../../../src/tools/supervisor/fleet/fetches.js';
+import { withSource } from '../../../src/tools/supervisor/fleet/fetches.ts';
 import {
   membersOf,
   targetOptionsOf,
@@ -9,7 +9,7 @@ import {
   type FleetView,
   type HostProgram,
   type HostRecord,
-} from '../../../src/tools/supervisor/fleet/view.js';
+} from '../../../src/tools/supervisor/fleet/view.ts';
 
 /**
  * Builds a view of three programs on three hosts, with host c unavailable. b/db is assigned version 2 and reports

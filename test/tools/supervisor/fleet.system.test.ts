@@ -1,15 +1,15 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import { memoryStore, type CoordinationStore } from '../../../src/entries/coordination.js';
+import { memoryStore, type CoordinationStore } from '../../../src/entries/coordination.ts';
 import {
   Fleet,
   type Agent,
   type FleetMember,
   type FleetOptions,
   type Measure,
-} from '../../../src/entries/supervisor.js';
-import { Agents, statusOf } from './agents.js';
+} from '../../../src/entries/supervisor.ts';
+import { Agents, statusOf } from './agents.ts';
 
 const agents = new Agents();
 const RULES: FleetOptions = { rollout: { canaryMs: 0, settleMs: 0, watchMs: 300 }, gateMs: 50, ttlMs: 1000 };

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { QuorateError } from '../../../src/entries/core.js';
-import { Fleet, type Agent, type FleetOptions, type VersionSource } from '../../../src/entries/supervisor.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import { Fleet, type Agent, type FleetOptions, type VersionSource } from '../../../src/entries/supervisor.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 /** A fleet on a virtual clock. Its agents start no process: each program is ready at once. */
 class FleetFixture extends VirtualTime {

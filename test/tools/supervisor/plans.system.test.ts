@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Election } from '../../../src/entries/coordination.js';
-import { HOSTS, FleetChangeFixture } from './changes-setup.js';
+import { Election } from '../../../src/entries/coordination.ts';
+import { HOSTS, FleetChangeFixture } from './changes-setup.ts';
 
 describe('a plan that restarts programs', () => {
   it('rolls out a new initial version one host at a time, even if an older client wrote it', async () => {

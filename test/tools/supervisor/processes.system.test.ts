@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { isAlive, readProcessId, readProcess, signalAll } from '../../../src/tools/supervisor/run/processes.js';
+import { isAlive, readProcessId, readProcess, signalAll } from '../../../src/tools/supervisor/run/processes.ts';
 
 describe('a process', () => {
   it('is alive until it exits', async () => {

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { parseStat, findProcessTree } from '../../../src/tools/supervisor/run/processes.js';
+import { parseStat, findProcessTree } from '../../../src/tools/supervisor/run/processes.ts';
 
 /** A line of `/proc/PID/stat`. */
 function stat(name: string, state = 'S'): string {

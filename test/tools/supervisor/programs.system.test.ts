@@ -1,8 +1,8 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { openAgent } from '../../../src/entries/supervisor.js';
-import { Agents, countProcesses, nextEvent, outputOf, shell, statusOf } from './agents.js';
+import { openAgent } from '../../../src/entries/supervisor.ts';
+import { Agents, countProcesses, nextEvent, outputOf, shell, statusOf } from './agents.ts';
 
 const agents = new Agents();
 const SLEEP = 'exec sleep 1000';

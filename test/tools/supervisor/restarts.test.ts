@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { createRestartBackoff } from '../../../src/tools/supervisor/restarts/restart-backoff.js';
-import { Intensity } from '../../../src/tools/supervisor/restarts/intensity.js';
-import { Supervision, type SupervisionRules } from '../../../src/tools/supervisor/restarts/supervision.js';
+import { createRestartBackoff } from '../../../src/tools/supervisor/restarts/restart-backoff.ts';
+import { Intensity } from '../../../src/tools/supervisor/restarts/intensity.ts';
+import { Supervision, type SupervisionRules } from '../../../src/tools/supervisor/restarts/supervision.ts';
 
 const CRASH = { code: 1, signal: null };
 

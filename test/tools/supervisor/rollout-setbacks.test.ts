@@ -4,7 +4,7 @@ import {
   decideFromVerdicts,
   Rollout,
   type RolloutMember,
-} from '../../../src/tools/supervisor/rollout/rollout.js';
+} from '../../../src/tools/supervisor/rollout/rollout.ts';
 
 const FROM = { a: '1', b: '2', c: '3' };
 const HEALTHY = { isReady: true, isLeader: false, isFinished: false, isAway: false, ends: 0, group: '' };

@@ -8,7 +8,7 @@ import {
   type Measure,
   type RolloutMember,
   type RolloutOptions,
-} from '../../../src/tools/supervisor/rollout/rollout.js';
+} from '../../../src/tools/supervisor/rollout/rollout.ts';
 
 const LETTERS: Readonly<Record<string, Measure>> = { S: 'good', F: 'bad', E: 'error', I: 'unknown' };
 

@@ -4,12 +4,12 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock } from '../../../src/base/core/system.js';
-import { checkPrograms, type ProgramOptions } from '../../../src/tools/supervisor/agent/options.js';
-import { SupervisedProgram } from '../../../src/tools/supervisor/agent/supervised-program.js';
-import { resolveClaim, launch, NOT_CLAIMED } from '../../../src/tools/supervisor/run/launch.js';
-import { findProcessTree } from '../../../src/tools/supervisor/run/processes.js';
-import { Agents, outputOf, shell } from './agents.js';
+import { systemClock } from '../../../src/base/core/system.ts';
+import { checkPrograms, type ProgramOptions } from '../../../src/tools/supervisor/agent/options.ts';
+import { SupervisedProgram } from '../../../src/tools/supervisor/agent/supervised-program.ts';
+import { resolveClaim, launch, NOT_CLAIMED } from '../../../src/tools/supervisor/run/launch.ts';
+import { findProcessTree } from '../../../src/tools/supervisor/run/processes.ts';
+import { Agents, outputOf, shell } from './agents.ts';
 
 const agents = new Agents();
 const OUTPUT_BYTES = 1000;

@@ -1,11 +1,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { systemClock } from '../../../src/entries/core.js';
-import { findProgram } from '../../../src/tools/supervisor/run/launch.js';
-import { isAlive, readProcess } from '../../../src/tools/supervisor/run/processes.js';
-import { Run } from '../../../src/tools/supervisor/run/run.js';
-import { Agents, countProcesses, outputOf, shell } from './agents.js';
+import { systemClock } from '../../../src/entries/core.ts';
+import { findProgram } from '../../../src/tools/supervisor/run/launch.ts';
+import { isAlive, readProcess } from '../../../src/tools/supervisor/run/processes.ts';
+import { Run } from '../../../src/tools/supervisor/run/run.ts';
+import { Agents, countProcesses, outputOf, shell } from './agents.ts';
 
 const agents = new Agents();
 

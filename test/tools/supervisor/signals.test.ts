@@ -3,11 +3,11 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { whileSuspended } from '../../../src/tools/supervisor/run/suspend.js';
-import { readProcess, signalAll } from '../../../src/tools/supervisor/run/processes.js';
-import { Run } from '../../../src/tools/supervisor/run/run.js';
-import { Agents } from './agents.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { whileSuspended } from '../../../src/tools/supervisor/run/suspend.ts';
+import { readProcess, signalAll } from '../../../src/tools/supervisor/run/processes.ts';
+import { Run } from '../../../src/tools/supervisor/run/run.ts';
+import { Agents } from './agents.ts';
 
 const agents = new Agents();
 

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { readJson, writeJson } from '../../../src/tools/supervisor/agent/state-files.js';
-import { Agents } from './agents.js';
+import { readJson, writeJson } from '../../../src/tools/supervisor/agent/state-files.ts';
+import { Agents } from './agents.ts';
 
 const agents = new Agents();
 

@@ -1,12 +1,12 @@
 import { rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import type { ProgramOptions } from '../../../src/entries/supervisor.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { checkPrograms } from '../../../src/tools/supervisor/agent/options.js';
-import { SupervisedProgram } from '../../../src/tools/supervisor/agent/supervised-program.js';
-import { Run } from '../../../src/tools/supervisor/run/run.js';
-import { Agents } from './agents.js';
+import type { ProgramOptions } from '../../../src/entries/supervisor.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { checkPrograms } from '../../../src/tools/supervisor/agent/options.ts';
+import { SupervisedProgram } from '../../../src/tools/supervisor/agent/supervised-program.ts';
+import { Run } from '../../../src/tools/supervisor/run/run.ts';
+import { Agents } from './agents.ts';
 
 const agents = new Agents();
 afterEach(() => void vi.restoreAllMocks().unstubAllEnvs());

@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest';
-import { membersOf, type HostRecord } from '../../../src/tools/supervisor/fleet/view.js';
+import { membersOf, type HostRecord } from '../../../src/tools/supervisor/fleet/view.ts';
 import {
   Supervision,
   type RestartKind,
   type RestartStrategy,
-} from '../../../src/tools/supervisor/restarts/supervision.js';
+} from '../../../src/tools/supervisor/restarts/supervision.ts';
 import {
   checkRollout,
   Rollout,
   type RolloutMember,
   type RolloutRecord,
-} from '../../../src/tools/supervisor/rollout/rollout.js';
+} from '../../../src/tools/supervisor/rollout/rollout.ts';
 
 const CRASH = { code: 1, signal: null };
 

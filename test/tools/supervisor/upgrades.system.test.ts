@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { Agent, AgentOptions, ProgramOptions } from '../../../src/entries/supervisor.js';
-import { Agents, shell, statusOf } from './agents.js';
+import type { Agent, AgentOptions, ProgramOptions } from '../../../src/entries/supervisor.ts';
+import { Agents, shell, statusOf } from './agents.ts';
 
 const agents = new Agents();
 const server: ProgramOptions = { command: ['sleep', '1000'] };

@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { Measure } from '../../../src/entries/supervisor.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { checkRollout, GATE_WAIT_PREFIX, type RolloutMember } from '../../../src/tools/supervisor/rollout/rollout.js';
+import type { Measure } from '../../../src/entries/supervisor.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { checkRollout, GATE_WAIT_PREFIX, type RolloutMember } from '../../../src/tools/supervisor/rollout/rollout.ts';
 import {
   endWatchPeriod,
   Upgrades,
   withAbort,
   withRollout,
   type RolloutStatus,
-} from '../../../src/tools/supervisor/rollout/upgrades.js';
+} from '../../../src/tools/supervisor/rollout/upgrades.ts';
 
 const QUICK = { canaryMs: 0, settleMs: 0, watchMs: 0 };
 

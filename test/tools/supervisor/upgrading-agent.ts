@@ -3,7 +3,7 @@
  * Each program appends to the file `twice` if another instance of it is running.
  */
 import { join } from 'node:path';
-import { openAgent } from '../../../src/entries/supervisor.js';
+import { openAgent } from '../../../src/entries/supervisor.ts';
 
 const folder = process.argv[2]!;
 const script = (name: string): string =>

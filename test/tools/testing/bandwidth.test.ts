@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { InvalidOptionError } from '../../../src/entries/core.js';
-import { VirtualClock, type Conditions } from '../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { checkDisturbances, FaultyNetwork } from '../../../src/tools/testing/state/network.js';
-import { Probes } from './simulation/probe.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { InvalidOptionError } from '../../../src/entries/core.ts';
+import { VirtualClock, type Conditions } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { checkDisturbances, FaultyNetwork } from '../../../src/tools/testing/state/network.ts';
+import { Probes } from './simulation/probe.ts';
 
 const bytesPerSecond = 2000;
 const text = (bytes: number): string => 'x'.repeat(bytes);

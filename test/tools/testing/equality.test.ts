@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { findDifference } from '../../../src/tools/testing/compare.js';
-import { isSame } from '../../../src/tools/testing/linearizability/canonical.js';
+import { findDifference } from '../../../src/tools/testing/compare.ts';
+import { isSame } from '../../../src/tools/testing/linearizability/canonical.ts';
 
 const PLAIN = [
   ...[null, 0, NaN, false, '', 1, '1', 1n],

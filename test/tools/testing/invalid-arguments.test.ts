@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FixedTimeout } from '../../../src/entries/detector.js';
+import { FixedTimeout } from '../../../src/entries/detector.ts';
 import {
   checkLinearizability,
   explore,
@@ -13,7 +13,7 @@ import {
   shrink,
   simulate,
   wideAreaTrace,
-} from '../../../src/entries/testing.js';
+} from '../../../src/entries/testing.ts';
 
 const asynchronous = (async () => {}) as () => unknown;
 const model = { initial: [0], next: () => {} };

@@ -7,9 +7,9 @@ import {
   type Message,
   type Output,
   type State,
-} from '../../../examples/own-protocol/highest.js';
-import type { NodeId } from '../../../src/entries/core.js';
-import { always, defineModel, explore, exploreMachines, simulate } from '../../../src/entries/testing.js';
+} from '../../../examples/own-protocol/highest.ts';
+import type { NodeId } from '../../../src/entries/core.ts';
+import { always, defineModel, explore, exploreMachines, simulate } from '../../../src/entries/testing.ts';
 
 // The real test is that this file compiles: types are inferred from the protocol, and mismatches are compile errors.
 

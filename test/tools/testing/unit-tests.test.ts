@@ -3,7 +3,7 @@ import { seededRandom } from 'quorate/core';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { memoryStreams } from 'quorate/stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { tuningOf, type ReplicaOptions } from '../../../src/replication/state/replica.js';
+import { tuningOf, type ReplicaOptions } from '../../../src/replication/state/replica.ts';
 
 it.each([
   ['vitest', () => vi.useFakeTimers(), () => vi.useRealTimers()],

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 it('`run` still advances while a microtask loop polls the time', async () => {
   const clock = new VirtualClock();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { InvalidOptionError } from '../../../src/entries/core.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { InvalidOptionError } from '../../../src/entries/core.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 const INVALID_DURATIONS = ['5', NaN, -5, Infinity, null, undefined] as readonly unknown[] as readonly number[];
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { budget } from '../../support/budget.js';
-import { events, type play } from './balancer-suite.js';
+import { budget } from '../../support/budget.ts';
+import { events, type play } from './balancer-suite.ts';
 
 /**
  * Long event sequences, of up to a few thousand events: state carried across node changes must survive many changes.

@@ -22,8 +22,8 @@ import {
   NoNodeError,
   RoundRobin,
 } from 'quorate/balancer';
-import { budget } from '../../support/budget.js';
-import { balancerSuite } from './balancer-suite.js';
+import { budget } from '../../support/budget.ts';
+import { balancerSuite } from './balancer-suite.ts';
 
 type Options = Omit<ConsistentHashingOptions<string | undefined>, 'key'>;
 const hashing = (nodes: Iterable<string | readonly [string, number]>, options: Options = {}) =>

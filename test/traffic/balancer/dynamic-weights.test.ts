@@ -12,7 +12,7 @@ import {
   StaticRoundRobin,
 } from 'quorate/balancer';
 import { followEndpoints, SessionTable } from 'quorate/balancer/layers';
-import { sequence, tally } from './active-nodes.js';
+import { sequence, tally } from './active-nodes.ts';
 
 /** A fake balancer that records weights and availability. */
 class RecordingBalancer {

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { EarliestDeadlineFirst } from 'quorate/balancer';
-import { sequence, tally } from './active-nodes.js';
-import { budget } from '../../support/budget.js';
-import { startingAt, equalNodes } from './earliest-deadline-first-fixtures.js';
+import { sequence, tally } from './active-nodes.ts';
+import { budget } from '../../support/budget.ts';
+import { startingAt, equalNodes } from './earliest-deadline-first-fixtures.ts';
 
 describe('EarliestDeadlineFirst', () => {
   it.each([29, 99.9, 1e-200, 1e200, ...budget([], [0.1, 7, 1e-9, 1e9])])(

@@ -10,11 +10,11 @@ import {
   thousand,
   thousandTotal,
   type ActiveNode,
-} from './active-nodes.js';
-import { balancerSuite, play } from './balancer-suite.js';
-import { rotationSuite } from './rotation-suite.js';
-import { budget } from '../../support/budget.js';
-import { startingAt, equalNodes } from './earliest-deadline-first-fixtures.js';
+} from './active-nodes.ts';
+import { balancerSuite, play } from './balancer-suite.ts';
+import { rotationSuite } from './rotation-suite.ts';
+import { budget } from '../../support/budget.ts';
+import { startingAt, equalNodes } from './earliest-deadline-first-fixtures.ts';
 
 balancerSuite('EarliestDeadlineFirst', {
   make: (nodes, random) => new EarliestDeadlineFirst(nodes, { random }),

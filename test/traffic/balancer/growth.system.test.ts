@@ -3,8 +3,8 @@ import { isQuorateError, OverloadedError } from 'quorate/core';
 import { ConsistentHashing, LeastConnections, NoNodeError, type Balancer, type Lease } from 'quorate/balancer';
 import { CookieSessions, PreferLocal, TwoLevels } from 'quorate/balancer/layers';
 import { RendezvousHash } from 'quorate/hashing';
-import { Members, UncountedMember } from '../../../src/traffic/balancer/members.js';
-import { DOWN } from '../../../src/traffic/balancer/reasons.js';
+import { Members, UncountedMember } from '../../../src/traffic/balancer/members.ts';
+import { DOWN } from '../../../src/traffic/balancer/reasons.ts';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { LatencyQuantile, PeakEwma, type Balancer } from 'quorate/balancer';
 import { VirtualClock } from 'quorate/testing';
-import { updateQuantile } from '../../../src/traffic/balancer/latency-quantile.js';
-import { budget } from '../../support/budget.js';
-import { latencySuite } from './latency-suite.js';
+import { updateQuantile } from '../../../src/traffic/balancer/latency-quantile.ts';
+import { budget } from '../../support/budget.ts';
+import { latencySuite } from './latency-suite.ts';
 
 latencySuite(
   'LatencyQuantile',

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import type { Balancer, Lease, Nodes, PeakEwmaOptions } from 'quorate/balancer';
-import { budget } from '../../support/budget.js';
-import { balancerSuite } from './balancer-suite.js';
-import { heavierOfTwo, noise } from './two-choices.js';
+import { budget } from '../../support/budget.ts';
+import { balancerSuite } from './balancer-suite.ts';
+import { heavierOfTwo, noise } from './two-choices.ts';
 
 type BalancerFactory = (nodes: Nodes, options: PeakEwmaOptions) => Balancer;
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LeastConnections, type Lease } from 'quorate/balancer';
-import { budget } from '../../support/budget.js';
-import { balancerSuite, events, play } from './balancer-suite.js';
-import { haproxyLoad, leastBy, playNaive } from './naive-nodes.js';
-import { haproxyRecordings, recordedNodes, replay } from './recordings.js';
+import { budget } from '../../support/budget.ts';
+import { balancerSuite, events, play } from './balancer-suite.ts';
+import { haproxyLoad, leastBy, playNaive } from './naive-nodes.ts';
+import { haproxyRecordings, recordedNodes, replay } from './recordings.ts';
 
 balancerSuite('LeastConnections', {
   make: (nodes) => new LeastConnections(nodes),

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { LeastOutstanding, type Balancer } from 'quorate/balancer';
-import { budget } from '../../support/budget.js';
-import { balancerSuite, events, play } from './balancer-suite.js';
-import { haproxyLoad, leastBy, playNaive } from './naive-nodes.js';
+import { budget } from '../../support/budget.ts';
+import { balancerSuite, events, play } from './balancer-suite.ts';
+import { haproxyLoad, leastBy, playNaive } from './naive-nodes.ts';
 
 balancerSuite('LeastOutstanding', {
   make: (nodes, random) => new LeastOutstanding(nodes, { random }),

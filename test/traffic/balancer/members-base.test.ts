@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Lease } from 'quorate/balancer';
-import { Members, UncountedMember, type Member } from '../../../src/traffic/balancer/members.js';
+import { Members, UncountedMember, type Member } from '../../../src/traffic/balancer/members.ts';
 
 /** Always picks the first node, and counts the calls to the `changed` hook. */
 class Counting extends Members<UncountedMember> {

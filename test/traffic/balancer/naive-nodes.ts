@@ -1,4 +1,4 @@
-import type { play } from './balancer-suite.js';
+import type { play } from './balancer-suite.ts';
 
 /** A node's state in the list-based reference models. */
 export interface NaiveNode {

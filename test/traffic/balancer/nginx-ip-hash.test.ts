@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { NginxIpHash, type Nodes } from 'quorate/balancer';
-import { balancerSuite } from './balancer-suite.js';
+import { balancerSuite } from './balancer-suite.ts';
 
 const ipHash = (nodes: Nodes): NginxIpHash<string | undefined> => new NginxIpHash(nodes, { address: (ip) => ip });
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NginxLeastConnections } from 'quorate/balancer';
-import { budget } from '../../support/budget.js';
-import { balancerSuite, events, play } from './balancer-suite.js';
-import { leastBy, playNaive, type NaiveNode } from './naive-nodes.js';
-import { nginxRecordings, recordedNodes, replay } from './recordings.js';
+import { budget } from '../../support/budget.ts';
+import { balancerSuite, events, play } from './balancer-suite.ts';
+import { leastBy, playNaive, type NaiveNode } from './naive-nodes.ts';
+import { nginxRecordings, recordedNodes, replay } from './recordings.ts';
 
 balancerSuite('NginxLeastConnections', {
   make: (nodes) => new NginxLeastConnections(nodes),

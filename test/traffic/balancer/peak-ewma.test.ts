@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { PeakEwma } from 'quorate/balancer';
 import { VirtualClock } from 'quorate/testing';
-import { latencySuite } from './latency-suite.js';
+import { latencySuite } from './latency-suite.ts';
 
 latencySuite(
   'PeakEwma',

@@ -10,7 +10,7 @@ import {
 } from 'quorate/balancer';
 import type { Balancer, Lease } from 'quorate/balancer';
 import { ConnectionLimits, Layer, OutlierEjection, pickExcept, TwoLevels } from 'quorate/balancer/layers';
-import { Members } from '../../../src/traffic/balancer/members.js';
+import { Members } from '../../../src/traffic/balancer/members.ts';
 
 const WEIGHTED = [
   'EarliestDeadlineFirst',

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { PowerOfTwoChoices, type Balancer, type Lease } from 'quorate/balancer';
-import { budget } from '../../support/budget.js';
-import { balancerSuite } from './balancer-suite.js';
-import { heavierOfTwo, noise } from './two-choices.js';
+import { budget } from '../../support/budget.ts';
+import { balancerSuite } from './balancer-suite.ts';
+import { heavierOfTwo, noise } from './two-choices.ts';
 
 balancerSuite('PowerOfTwoChoices', {
   make: (nodes, random) => new PowerOfTwoChoices(nodes, { random }),

@@ -9,9 +9,9 @@ import {
   RoundRobin,
   type Balancer,
 } from 'quorate/balancer';
-import { budget } from '../../support/budget.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { simulate, type ClientEnv, type QueueingScenario, type SimulatedLatencies } from './queueing.js';
+import { budget } from '../../support/budget.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { simulate, type ClientEnv, type QueueingScenario, type SimulatedLatencies } from './queueing.ts';
 
 const strategies: Readonly<Record<string, (nodes: readonly string[], env: ClientEnv) => Balancer>> = {
   'round robin': (nodes, env) => new RoundRobin(nodes, env),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { Random, RoundRobin, WeightedRandom, type Nodes } from 'quorate/balancer';
-import { tally } from './active-nodes.js';
+import { tally } from './active-nodes.ts';
 
 describe.each([
   ['Random', (nodes: Nodes, random?: () => number) => new Random(nodes, random && { random })],

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { Random, WeightedRandom, type Nodes } from 'quorate/balancer';
-import { tally, thousand, thousandTotal } from './active-nodes.js';
-import { balancerSuite } from './balancer-suite.js';
-import { budget } from '../../support/budget.js';
+import { tally, thousand, thousandTotal } from './active-nodes.ts';
+import { balancerSuite } from './balancer-suite.ts';
+import { budget } from '../../support/budget.ts';
 
 /** The sample size for the distribution tests. */
 const PICKS = budget(100_000, 1_000_000);

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { DOWN, EJECTED, FULL, pendingReasons, setReasons } from '../../../src/traffic/balancer/reasons.js';
-import { RoundRobin } from '../../../src/traffic/balancer/round-robin.js';
+import { DOWN, EJECTED, FULL, pendingReasons, setReasons } from '../../../src/traffic/balancer/reasons.ts';
+import { RoundRobin } from '../../../src/traffic/balancer/round-robin.ts';
 
 it('`setReasons` affects only the given server, survives a nested call, and is reset when `setAvailable` throws', () => {
   const balancer = new RoundRobin();

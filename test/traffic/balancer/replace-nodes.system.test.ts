@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { replaceNodes } from 'quorate/balancer';
-import { limitedTargets } from './replace-nodes-fixtures.js';
+import { limitedTargets } from './replace-nodes-fixtures.ts';
 
 describe.each(Object.entries(limitedTargets))('replaceNodes on %s with a node limit', (_, makeOne) => {
   it('accepts a list that fits, even if the old and new nodes together would not', () => {

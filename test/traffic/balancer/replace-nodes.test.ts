@@ -14,8 +14,8 @@ import { ConnectionLimits, HealthGate, TwoLevels } from 'quorate/balancer/layers
 import { JumpHash, NginxRing } from 'quorate/hashing';
 import { HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
-import { replaceValidNodes } from '../../../src/traffic/balancer/replace-nodes.js';
-import { key, limitedTargets, make } from './replace-nodes-fixtures.js';
+import { replaceValidNodes } from '../../../src/traffic/balancer/replace-nodes.ts';
+import { key, limitedTargets, make } from './replace-nodes-fixtures.ts';
 
 describe('replaceNodes', () => {
   it('adds new nodes, removes missing nodes, and keeps the order of the rest', () => {

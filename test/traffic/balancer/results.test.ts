@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { readResult } from '../../../src/traffic/balancer/balancer.js';
+import { readResult } from '../../../src/traffic/balancer/balancer.ts';
 
 it.each([
   [{}, undefined],

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Balancer, Nodes } from 'quorate/balancer';
-import { budget } from '../../support/budget.js';
-import { longEvents, sequence, tally, thousand, thousandTotal } from './active-nodes.js';
-import { play } from './balancer-suite.js';
+import { budget } from '../../support/budget.ts';
+import { longEvents, sequence, tally, thousand, thousandTotal } from './active-nodes.ts';
+import { play } from './balancer-suite.ts';
 
 /** The guarantees of a weighted round robin strategy. */
 export interface RotationTraits {

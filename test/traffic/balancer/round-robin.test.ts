@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { RoundRobin } from 'quorate/balancer';
-import { balancerSuite, events, pickable, play } from './balancer-suite.js';
+import { balancerSuite, events, pickable, play } from './balancer-suite.ts';
 
 balancerSuite('RoundRobin', {
   make: (nodes, random) => new RoundRobin(nodes, { random }),

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SmoothWeightedRoundRobin } from 'quorate/balancer';
-import { budget } from '../../support/budget.js';
-import { activeAtPicks, longEvents, sequence, type ActiveNode } from './active-nodes.js';
-import { balancerSuite, play } from './balancer-suite.js';
-import { rotationSuite } from './rotation-suite.js';
+import { budget } from '../../support/budget.ts';
+import { activeAtPicks, longEvents, sequence, type ActiveNode } from './active-nodes.ts';
+import { balancerSuite, play } from './balancer-suite.ts';
+import { rotationSuite } from './rotation-suite.ts';
 
 balancerSuite('SmoothWeightedRoundRobin', {
   make: (nodes) => new SmoothWeightedRoundRobin(nodes),

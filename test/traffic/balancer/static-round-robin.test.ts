@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { StaticRoundRobin } from 'quorate/balancer';
-import { budget } from '../../support/budget.js';
-import { activeAtPicks, longEvents, sequence, type ActiveNode } from './active-nodes.js';
-import { balancerSuite, play } from './balancer-suite.js';
-import { rotationSuite } from './rotation-suite.js';
+import { budget } from '../../support/budget.ts';
+import { activeAtPicks, longEvents, sequence, type ActiveNode } from './active-nodes.ts';
+import { balancerSuite, play } from './balancer-suite.ts';
+import { rotationSuite } from './rotation-suite.ts';
 
 balancerSuite('StaticRoundRobin', {
   make: (nodes, random) => new StaticRoundRobin(nodes, { random }),

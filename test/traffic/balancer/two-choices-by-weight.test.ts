@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { PowerOfTwoChoices, type Balancer } from '../../../src/entries/balancer.js';
-import { seededRandom } from '../../../src/entries/core.js';
-import { TwoChoicesByWeight } from '../../../src/traffic/balancer/power-of-two-choices.js';
-import { balancerSuite } from './balancer-suite.js';
-import { noise } from './two-choices.js';
+import { PowerOfTwoChoices, type Balancer } from '../../../src/entries/balancer.ts';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { TwoChoicesByWeight } from '../../../src/traffic/balancer/power-of-two-choices.ts';
+import { balancerSuite } from './balancer-suite.ts';
+import { noise } from './two-choices.ts';
 
 balancerSuite('TwoChoicesByWeight', {
   make(nodes, random) {

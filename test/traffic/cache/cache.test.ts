@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { Cache, Lru, Sieve, WTinyLfu } from 'quorate/cache';
 import { VirtualClock } from 'quorate/testing';
-import { processHolds } from '../../../src/base/waiting/process-hold.js';
-import { seedsFor } from '../../support/budget.js';
-import { setUp } from './set-up.js';
+import { processHolds } from '../../../src/base/waiting/process-hold.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { setUp } from './set-up.ts';
 
 describe('types', () => {
   it('infers the value type from a loader that uses its context argument', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { coldCache, EMPTIED_SECOND } from './cold-cache.js';
+import { coldCache, EMPTIED_SECOND } from './cold-cache.ts';
 
 // Pins the figures used in the guide and its chart.
 it.each([

@@ -1,6 +1,6 @@
 import { Cache } from 'quorate/cache';
 import { VirtualClock } from 'quorate/testing';
-import { zipfTrace } from './traces.js';
+import { zipfTrace } from './traces.ts';
 
 /** Whether concurrent misses of a key share one load, or each start their own. */
 export type CacheLoadMode = 'coalesced' | 'each';

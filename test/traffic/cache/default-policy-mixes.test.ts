@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Cache, Lru, type CacheOptions } from 'quorate/cache';
 import { seededRandom } from 'quorate/core';
-import { seedsFor } from '../../support/budget.js';
-import { zipfTrace } from './traces.js';
+import { seedsFor } from '../../support/budget.ts';
+import { zipfTrace } from './traces.ts';
 
 /** `fill` is a `get` that is followed by a `set` if it misses. */
 type Step = readonly [action: 'get' | 'has' | 'fill' | 'fetch' | 'set' | 'delete', key: number];

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { Cache, Lru, Sieve, type CacheOptions } from 'quorate/cache';
 import { seededRandom } from 'quorate/core';
-import { Entry } from '../../../src/traffic/cache/entry.js';
-import { RecencyHeap } from '../../../src/traffic/cache/recency-heap.js';
-import { seedsFor } from '../../support/budget.js';
-import { latestTrace, loopTrace, sessionsTrace, twiceTrace, windowTrace, zipfTrace } from './traces.js';
+import { Entry } from '../../../src/traffic/cache/entry.ts';
+import { RecencyHeap } from '../../../src/traffic/cache/recency-heap.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { latestTrace, loopTrace, sessionsTrace, twiceTrace, windowTrace, zipfTrace } from './traces.ts';
 
 /** Returns the number of misses so far, after each request. A request takes one millisecond. */
 function misses(options: CacheOptions<number, number>, trace: readonly number[]): number[] {

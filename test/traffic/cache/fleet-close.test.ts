@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { FleetCache } from 'quorate/cache/fleet';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { ids, keyOwnedBy } from './fleet-fixtures.js';
+import { ids, keyOwnedBy } from './fleet-fixtures.ts';
 
 it.each([
   ['many short keys', 8000, 1, 200, 'old'],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { keyOwnedBy, setUp } from './fleet-fixtures.js';
+import { keyOwnedBy, setUp } from './fleet-fixtures.ts';
 
 describe('FleetCache hot cache', () => {
   const key = keyOwnedBy('b');

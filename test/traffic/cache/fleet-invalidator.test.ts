@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { OverloadedError, QuorateError, TimeoutError } from '../../../src/base/core/errors.js';
-import { Invalidator } from '../../../src/traffic/cache/fleet/invalidator.js';
+import { OverloadedError, QuorateError, TimeoutError } from '../../../src/base/core/errors.ts';
+import { Invalidator } from '../../../src/traffic/cache/fleet/invalidator.ts';
 
 function open() {
   const tell = vi.fn(async (_member: string, _keys: readonly string[] | null) => {});

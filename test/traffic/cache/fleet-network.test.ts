@@ -1,12 +1,12 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { FleetCache, type FleetCacheOptions } from 'quorate/cache/fleet';
 import { openRequests } from 'quorate/host';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { networkOf } from '../../e2e/lifecycle/network.js';
-import { INITIAL, World } from '../../e2e/lifecycle/deployment.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { Scene } from '../rpc/scene.js';
-import { keyOwnedBy } from './fleet-fixtures.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { networkOf } from '../../e2e/lifecycle/network.ts';
+import { INITIAL, World } from '../../e2e/lifecycle/deployment.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { Scene } from '../rpc/scene.ts';
+import { keyOwnedBy } from './fleet-fixtures.ts';
 
 const key = keyOwnedBy('b');
 

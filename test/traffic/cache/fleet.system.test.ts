@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { keyOwnedBy, setUp } from './fleet-fixtures.js';
+import { keyOwnedBy, setUp } from './fleet-fixtures.ts';
 
 describe('FleetCache.delete', () => {
   it("clears a reconnected member's cache even if deletes continued after the backlog overflowed", async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { openRequests } from 'quorate/host';
-import { uncaughtDuring } from '../../replication/raft/node-cluster.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { ids, keyOwnedBy, setUp } from './fleet-fixtures.js';
+import { uncaughtDuring } from '../../replication/raft/node-cluster.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { ids, keyOwnedBy, setUp } from './fleet-fixtures.ts';
 
 describe('FleetCache', () => {
   it('warns about an unreachable owner only if the outage persists', async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Cache, Lru, Sieve, WTinyLfu, type EvictionPolicyClass } from 'quorate/cache';
 import { seededRandom } from 'quorate/core';
-import { NaiveFifo } from './naive-policies.js';
-import { loopTrace, oneTimersTrace, sessionsTrace, windowTrace, zipfTrace } from './traces.js';
+import { NaiveFifo } from './naive-policies.ts';
+import { loopTrace, oneTimersTrace, sessionsTrace, windowTrace, zipfTrace } from './traces.ts';
 
 // Counts a policy's hits on a trace. These tests pin the figures in the guide.
 function hits(policy: EvictionPolicyClass | undefined, maxEntries: number, trace: readonly number[]): number {

@@ -1,5 +1,5 @@
-import { mix } from '../../../src/traffic/cache/hash-key.js';
-import { FrequencySketch } from '../../../src/traffic/cache/w-tiny-lfu.js';
+import { mix } from '../../../src/traffic/cache/hash-key.ts';
+import { FrequencySketch } from '../../../src/traffic/cache/w-tiny-lfu.ts';
 
 /** A simple reference model of an eviction policy. `request` returns the evicted key, if any. */
 export interface NaiveCache {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Cache } from 'quorate/cache';
 import { VirtualClock } from 'quorate/testing';
-import { setUp } from './set-up.js';
+import { setUp } from './set-up.ts';
 
 /** A cache whose key `a` has expired, and is being loaded with `previous`. */
 function setUpReload() {

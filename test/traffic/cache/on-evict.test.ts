@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { Cache, Lru, type CacheOptions } from 'quorate/cache';
 import { seededRandom, systemClock } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
-import { seedsFor } from '../../support/budget.js';
-import { setUp } from './set-up.js';
+import { seedsFor } from '../../support/budget.ts';
+import { setUp } from './set-up.ts';
 
 function setUpRecording(options: CacheOptions<string, string> = {}) {
   const calls: string[] = [];

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { WTinyLfu, type EvictionPolicyClass } from 'quorate/cache';
-import { zipfTrace } from './traces.js';
-import { setUp } from './policies-fixtures.js';
+import { zipfTrace } from './traces.ts';
+import { setUp } from './policies-fixtures.ts';
 
 function hits(Policy: EvictionPolicyClass, maxEntries: number, trace: readonly number[]): number {
   const { request } = setUp(Policy, maxEntries);

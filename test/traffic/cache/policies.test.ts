@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { Lru, Sieve, WTinyLfu, type EvictionPolicyClass } from 'quorate/cache';
 import { seededRandom } from 'quorate/core';
-import { FrequencySketch } from '../../../src/traffic/cache/w-tiny-lfu.js';
-import { seedsFor } from '../../support/budget.js';
-import { NaiveLru, NaiveSieve, NaiveWTinyLfu, type NaiveCache } from './naive-policies.js';
-import { setUp } from './policies-fixtures.js';
+import { FrequencySketch } from '../../../src/traffic/cache/w-tiny-lfu.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { NaiveLru, NaiveSieve, NaiveWTinyLfu, type NaiveCache } from './naive-policies.ts';
+import { setUp } from './policies-fixtures.ts';
 
 it('SIEVE evicts the expected keys on a short trace', () => {
   const { evicted, request } = setUp(Sieve, 3);

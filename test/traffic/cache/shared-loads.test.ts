@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { LoadContext } from 'quorate/cache';
-import { setUp } from './set-up.js';
+import { setUp } from './set-up.ts';
 
 // Each test in this file covers a common cache bug.
 

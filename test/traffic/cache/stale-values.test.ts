@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Cache } from 'quorate/cache';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { ids, keyOwnedBy, setUp } from './fleet-fixtures.js';
-import { setUp as setUpCache } from './set-up.js';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { ids, keyOwnedBy, setUp } from './fleet-fixtures.ts';
+import { setUp as setUpCache } from './set-up.ts';
 
 beforeEach(resetWarnings);
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { InvalidOptionError } from '../../../src/base/core/errors.js';
-import { detectors } from './all-detectors.js';
+import { InvalidOptionError } from '../../../src/base/core/errors.ts';
+import { detectors } from './all-detectors.ts';
 
 describe.each(['Bertier', 'TwoWindow', 'NormalPhi'])('%s', (name) => {
   const create = () => detectors[name]!(1000);

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { isQuorateError } from '../../../src/entries/core.js';
-import { configureNfdS, type UnattainableQualityError, type NfdSRequirements } from '../../../src/entries/detector.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
+import { configureNfdS, type UnattainableQualityError, type NfdSRequirements } from '../../../src/entries/detector.ts';
 
 /** Returns the UnattainableQualityError that `configureNfdS` throws, if any. */
 export function configureError(requirements: NfdSRequirements): UnattainableQualityError | undefined {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isQuorateError } from '../../../src/entries/core.js';
+import { isQuorateError } from '../../../src/entries/core.ts';
 import {
   configureNfdE,
   configureNfdS,
@@ -8,11 +8,11 @@ import {
   qualityOfNfdE,
   qualityOfNfdS,
   type NfdSRequirements,
-} from '../../../src/entries/detector.js';
-import { budget } from '../../support/budget.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { distributionsWith, exponential, continuous, uniform, type Delay } from './naive-quality.js';
-import { configureError, requirements } from './configure-fixtures.js';
+} from '../../../src/entries/detector.ts';
+import { budget } from '../../support/budget.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { distributionsWith, exponential, continuous, uniform, type Delay } from './naive-quality.ts';
+import { configureError, requirements } from './configure-fixtures.ts';
 
 /** The function f from section 4 of Chen et al., computed from its definition. */
 function knownRecurrence(intervalMs: number, { detectionTimeMs, loss }: NfdSRequirements, delay: Delay): number {

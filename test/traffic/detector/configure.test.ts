@@ -12,10 +12,10 @@ import {
   type DelayDistribution,
   type NfdERequirements,
   type NfdSRequirements,
-} from '../../../src/entries/detector.js';
-import { budget } from '../../support/budget.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { configureError, requirements } from './configure-fixtures.js';
+} from '../../../src/entries/detector.ts';
+import { budget } from '../../support/budget.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { configureError, requirements } from './configure-fixtures.ts';
 
 const day = 86_400_000;
 /** The worked example of the paper. */

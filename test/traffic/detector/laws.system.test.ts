@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { FailureDetector } from 'quorate/detector';
-import { detectors } from './all-detectors.js';
-import { traces, type Event } from './traces.js';
+import { detectors } from './all-detectors.ts';
+import { traces, type Event } from './traces.ts';
 
 const INTERVAL = 100;
 

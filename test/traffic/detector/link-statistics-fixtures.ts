@@ -1,5 +1,5 @@
-import { seededRandom } from '../../../src/entries/core.js';
-import { LinkStatistics, type LinkEstimate } from '../../../src/entries/detector.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { LinkStatistics, type LinkEstimate } from '../../../src/entries/detector.ts';
 
 export interface Heartbeat {
   readonly at: number;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { configureNfdE, configureNfdS } from '../../../src/entries/detector.js';
-import { measureLink } from './link-statistics-fixtures.js';
+import { configureNfdE, configureNfdS } from '../../../src/entries/detector.ts';
+import { measureLink } from './link-statistics-fixtures.ts';
 
 describe('LinkStatistics', () => {
   it('estimates the delay variance but not the mean when clocks are not synchronised', () => {

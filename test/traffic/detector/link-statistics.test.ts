@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { configureNfdE, LinkStatistics } from '../../../src/entries/detector.js';
-import { budget } from '../../support/budget.js';
-import { measureLink, type Heartbeat } from './link-statistics-fixtures.js';
+import { configureNfdE, LinkStatistics } from '../../../src/entries/detector.ts';
+import { budget } from '../../support/budget.ts';
+import { measureLink, type Heartbeat } from './link-statistics-fixtures.ts';
 
 /** The reference implementation: recomputes loss and delays from the full history. */
 function naive(heartbeats: readonly Heartbeat[], windowSize: number): { loss: number; delays: number[] } {

@@ -1,4 +1,4 @@
-import type { Event } from './traces.js';
+import type { Event } from './traces.ts';
 
 /*
  * Reference detectors that follow their papers literally. They recompute from the full history; a window is a list

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LogisticPhi } from '../../../src/traffic/detector/phi-accrual.js';
+import { LogisticPhi } from '../../../src/traffic/detector/phi-accrual.ts';
 
 describe('a phi accrual detector', () => {
   it('has no suspicion and no deadline before the first heartbeat', () => {

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { qualityOfNfdS } from '../../../src/entries/detector.js';
-import { theorem5, type Setting } from './naive-quality.js';
+import { qualityOfNfdS } from '../../../src/entries/detector.ts';
+import { theorem5, type Setting } from './naive-quality.ts';
 
 export const relativeError = (found: number, expected: number): number => Math.abs(found / expected - 1);
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { exponentialDelay, qualityOfNfdS } from '../../../src/entries/detector.js';
-import { budget } from '../../support/budget.js';
-import { exponential, exponentialIntegral, midpointSum, continuous, u, uniform } from './naive-quality.js';
-import { expectMatchesTheorem5, relativeError } from './quality-of-service-fixtures.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { exponentialDelay, qualityOfNfdS } from '../../../src/entries/detector.ts';
+import { budget } from '../../support/budget.ts';
+import { exponential, exponentialIntegral, midpointSum, continuous, u, uniform } from './naive-quality.ts';
+import { expectMatchesTheorem5, relativeError } from './quality-of-service-fixtures.ts';
 
 describe('qualityOfNfdS', () => {
   it('matches the closed form for random exponential delays', () => {

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/entries/core.js';
-import { empiricalDelay, exponentialDelay, qualityOfNfdE, qualityOfNfdS } from '../../../src/entries/detector.js';
-import { budget } from '../../support/budget.js';
-import { catchWarnings } from '../../support/warnings.js';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { empiricalDelay, exponentialDelay, qualityOfNfdE, qualityOfNfdS } from '../../../src/entries/detector.ts';
+import { budget } from '../../support/budget.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 import {
   distributionsWith,
   discrete,
@@ -14,8 +14,8 @@ import {
   theorem5,
   uniform,
   type Setting,
-} from './naive-quality.js';
-import { expectMatchesTheorem5, relativeError } from './quality-of-service-fixtures.js';
+} from './naive-quality.ts';
+import { expectMatchesTheorem5, relativeError } from './quality-of-service-fixtures.ts';
 
 describe('qualityOfNfdS', () => {
   // Interval 1 s, loss 1 %, exponential delays of 20 ms on average.

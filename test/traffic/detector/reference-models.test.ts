@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { FailureDetector } from 'quorate/detector';
-import { detectors } from './all-detectors.js';
-import { chen, deviation, fixedTimeout, jacobson, mean, missedChecks, nfdS, phi } from './naive.js';
-import { traces, type Event } from './traces.js';
+import { detectors } from './all-detectors.ts';
+import { chen, deviation, fixedTimeout, jacobson, mean, missedChecks, nfdS, phi } from './naive.ts';
+import { traces, type Event } from './traces.ts';
 
 const INTERVAL = 100;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SampleWindow } from '../../../src/traffic/detector/sample-window.js';
+import { SampleWindow } from '../../../src/traffic/detector/sample-window.ts';
 
 it('a sample window gives the exact deviation of large samples before it is full', () => {
   const samples = new SampleWindow(10);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { nextRandom, seededRandom, seedRandom } from 'quorate/core';
 import { Bertier, ChenNfdE, ExponentialPhi, LogisticPhi, TwoWindow, type FailureDetector } from 'quorate/detector';
-import { deviation, mean } from './naive.js';
-import { budget, FIRST_SEED, seedsFor } from '../../support/budget.js';
+import { deviation, mean } from './naive.ts';
+import { budget, FIRST_SEED, seedsFor } from '../../support/budget.ts';
 
 const WINDOW = 1000;
 

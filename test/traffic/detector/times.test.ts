@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { ChenNfdE, FixedTimeout } from 'quorate/detector';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../support/warnings.js';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 beforeEach(resetWarnings);
 

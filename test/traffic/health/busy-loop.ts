@@ -1,4 +1,4 @@
-import { EventQueue, type Cancel, type Clock } from '../../../src/entries/core.js';
+import { EventQueue, type Cancel, type Clock } from '../../../src/entries/core.ts';
 
 /** Simulates a blocked event loop: time passes, overdue timers fire, and only then is pending I/O handled. */
 export class BusyLoop implements Clock {

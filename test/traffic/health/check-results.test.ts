@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { warnOnce } from '../../../src/base/core/report.js';
-import { checkRandom, failureFromResult, createResultInterpreter } from '../../../src/traffic/health/check-results.js';
-import { catchWarnings } from '../../support/warnings.js';
+import { warnOnce } from '../../../src/base/core/report.ts';
+import { checkRandom, failureFromResult, createResultInterpreter } from '../../../src/traffic/health/check-results.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 it("a health check's `false` result counts as a failure only if the check has returned `true` before", () => {
   catchWarnings();

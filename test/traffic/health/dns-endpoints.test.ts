@@ -4,8 +4,8 @@ import { RoundRobin } from 'quorate/balancer';
 import { followEndpoints } from 'quorate/balancer/layers';
 import { dnsEndpoints, DnsError, type DnsEndpointsOptions, type DnsResolver } from 'quorate/health/node';
 import { seededRandom } from 'quorate/core';
-import { budget } from '../../support/budget.js';
-import { dnsError, FakeDns, records, type AddressReply } from './fake-dns.js';
+import { budget } from '../../support/budget.ts';
+import { dnsError, FakeDns, records, type AddressReply } from './fake-dns.ts';
 
 const MINUTE = 60_000;
 

@@ -7,8 +7,8 @@ import { promisify } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { dnsEndpoints, type DnsEndpoints, type DnsEndpointsOptions } from 'quorate/health/node';
 import { VirtualClock } from 'quorate/testing';
-import { bundle } from '../../e2e/process/bundle.js';
-import { DnsServer, type Zone } from './dns-server.js';
+import { bundle } from '../../e2e/process/bundle.ts';
+import { DnsServer, type Zone } from './dns-server.ts';
 
 interface Fixture {
   readonly server: DnsServer;

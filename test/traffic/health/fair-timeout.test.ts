@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { onFairTimeout } from '../../../src/traffic/health/fair-timeout.js';
-import { BusyLoop } from './busy-loop.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { onFairTimeout } from '../../../src/traffic/health/fair-timeout.ts';
+import { BusyLoop } from './busy-loop.ts';
 
 /** Returns how many event loop turns of `turnMs` each pass before the timeout fires. */
 async function turnsUntil(timeoutMs: number, turnMs: number): Promise<number> {

@@ -2,8 +2,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { ClosedError, InvalidOptionError, OverloadedError, seededRandom, TimeoutError } from 'quorate/core';
 import { HealthChecks, type HealthChecksOptions } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
-import { CountingClock } from '../../io/driver/counting-clock.js';
-import { BusyLoop } from './busy-loop.js';
+import { CountingClock } from '../../io/driver/counting-clock.ts';
+import { BusyLoop } from './busy-loop.ts';
 
 /** Runs `HealthChecks` with scripted results, and records check times and health changes. */
 class Harness {

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { InvalidOptionError } from 'quorate/core';
 import { OutlierDetector, type OutlierDetectorOptions } from 'quorate/health';
-import { budget } from '../../support/budget.js';
-import { NaiveOutliers, type NaiveOptions } from './naive-outliers.js';
+import { budget } from '../../support/budget.ts';
+import { NaiveOutliers, type NaiveOptions } from './naive-outliers.ts';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.ts';
 import { InvalidOptionError, TimeoutError } from 'quorate/core';
 import { rollingRestart, RollingRestartError, type RestartActions, type RollingRestartOptions } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { connect, constants, createServer } from 'node:http2';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { fetchListener, reverseProxy } from '../../../src/entries/http/node.js';
-import { hasDisconnected } from '../../../src/traffic/http/node/outgoing.js';
-import { spinUntil } from '../../support/until.js';
-import { listen, send, serveListener } from './serve-listener.js';
+import { fetchListener, reverseProxy } from '../../../src/entries/http/node.ts';
+import { hasDisconnected } from '../../../src/traffic/http/node/outgoing.ts';
+import { spinUntil } from '../../support/until.ts';
+import { listen, send, serveListener } from './serve-listener.ts';
 
 const POST = 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx';
 

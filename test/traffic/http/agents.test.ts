@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { addressOf, Agents } from '../../../src/traffic/http/node/agents.js';
+import { addressOf, Agents } from '../../../src/traffic/http/node/agents.ts';
 
 function setUp() {
   const clock = new VirtualClock();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { AllowedHosts } from '../../../src/traffic/http/allowed-hosts.js';
+import { AllowedHosts } from '../../../src/traffic/http/allowed-hosts.ts';
 
 const loopback = ['LOCALHOST:80', '[::1]:80', 'localhost', 'shop.localhost:4180', '127.0.0.1:4180', '10.0.0.7'];
 

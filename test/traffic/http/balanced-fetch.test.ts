@@ -11,10 +11,10 @@ import { RetryBudget } from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import { ConsistentHashing, headerKey } from 'quorate/balancer';
-import { Authority } from '../../io/transport/certificates.js';
-import { SmallServer } from '../health/node/small-server.js';
-import { connectionError, fakeFetch, refused, reset, type Reply, type FakeFetchRequest } from './fake-fetch.js';
-import { ProxyFixture } from './proxy-fixture.js';
+import { Authority } from '../../io/transport/certificates.ts';
+import { SmallServer } from '../health/node/small-server.ts';
+import { connectionError, fakeFetch, refused, reset, type Reply, type FakeFetchRequest } from './fake-fetch.ts';
+import { ProxyFixture } from './proxy-fixture.ts';
 
 const servers = ['http://a', 'http://b', 'http://c'];
 

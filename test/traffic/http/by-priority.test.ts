@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { SmoothWeightedRoundRobin } from '../../../src/traffic/balancer/smooth-weighted-round-robin.js';
-import { ByPriority } from '../../../src/traffic/http/by-priority.js';
+import { SmoothWeightedRoundRobin } from '../../../src/traffic/balancer/smooth-weighted-round-robin.ts';
+import { ByPriority } from '../../../src/traffic/http/by-priority.ts';
 
 it('`ByPriority` picks the available server with the lowest priority number as servers change', () => {
   const balancer = new ByPriority<void>(() => new SmoothWeightedRoundRobin(), Number);

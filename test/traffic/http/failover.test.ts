@@ -8,11 +8,11 @@ import { hedged, PriorityLevels, retrying } from 'quorate/balancer/layers';
 import { balancedFetch, type BalancedFetchOptions } from 'quorate/http';
 import { reverseProxy } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
-import { spinUntil } from '../../support/until.js';
-import { SmallServer } from '../health/node/small-server.js';
-import { dial, startListener, sendByte, startProxy, readToEnd, refusingAddress, tunnel } from '../tcp/loopback.js';
-import { fakeFetch, refused, type Reply } from './fake-fetch.js';
-import { ProxyFixture, serveRaw } from './proxy-fixture.js';
+import { spinUntil } from '../../support/until.ts';
+import { SmallServer } from '../health/node/small-server.ts';
+import { dial, startListener, sendByte, startProxy, readToEnd, refusingAddress, tunnel } from '../tcp/loopback.ts';
+import { fakeFetch, refused, type Reply } from './fake-fetch.ts';
+import { ProxyFixture, serveRaw } from './proxy-fixture.ts';
 
 function client(options: Partial<BalancedFetchOptions>, reply: (server: string) => Reply = () => 200) {
   const clock = new VirtualClock();

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { balancedFetch } from 'quorate/http';
-import { serveListener } from './serve-listener.js';
+import { serveListener } from './serve-listener.ts';
 
 it.each([{ expect: '100-continue' }, { 'transfer-encoding': 'chunked' }, { 'content-length': '99' }])(
   'a header that fetch refuses throws a TypeError and is not counted as a server failure: %j',

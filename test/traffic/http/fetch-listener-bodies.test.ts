@@ -3,11 +3,11 @@ import { Agent, request, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.js';
-import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { send, serveListener } from './serve-listener.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.ts';
+import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { send, serveListener } from './serve-listener.ts';
 
 /** Sends a POST, through `agent` if one is given. */
 async function post(url: string, body: Uint8Array | string, headers: Record<string, string> = {}, agent?: Agent) {

@@ -4,11 +4,11 @@ import { Readable } from 'node:stream';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { fetchListener } from '../../../src/entries/http/node.js';
-import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.js';
-import { serve } from './fetch-listener-fixtures.js';
-import { send, serveListener } from './serve-listener.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { fetchListener } from '../../../src/entries/http/node.ts';
+import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.ts';
+import { serve } from './fetch-listener-fixtures.ts';
+import { send, serveListener } from './serve-listener.ts';
 
 const chunk = `10000\r\n${'a'.repeat(0x10000)}\r\n`;
 const stream = () => Readable.toWeb(Readable.from([Buffer.from('n'), Buffer.from('o')])) as ReadableStream;

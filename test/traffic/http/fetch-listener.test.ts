@@ -5,12 +5,12 @@ import { createServer as createSecureServer, get } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.js';
-import { Upload } from '../../../src/traffic/http/node/upload.js';
-import { Authority } from '../../io/transport/certificates.js';
-import { answerTo, listen, send, serveListener } from './serve-listener.js';
-import { serve } from './fetch-listener-fixtures.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.ts';
+import { Upload } from '../../../src/traffic/http/node/upload.ts';
+import { Authority } from '../../io/transport/certificates.ts';
+import { answerTo, listen, send, serveListener } from './serve-listener.ts';
+import { serve } from './fetch-listener-fixtures.ts';
 
 const echoUrl: FetchHandler = ({ url }) => new Response(url);
 

@@ -5,9 +5,9 @@ import {
   awaitsContinue,
   withSetCookies,
   writeInformation,
-} from '../../../src/traffic/http/node/response-head.js';
-import { parseHeaderOption, trailersOf } from '../../../src/traffic/http/node/fields.js';
-import { requestHead } from '../../../src/traffic/http/node/request.js';
+} from '../../../src/traffic/http/node/response-head.ts';
+import { parseHeaderOption, trailersOf } from '../../../src/traffic/http/node/fields.ts';
+import { requestHead } from '../../../src/traffic/http/node/request.ts';
 
 const head = (rawHeaders: string[], statusCode = 200) =>
   parseResponseHead({ statusCode, rawHeaders } as IncomingMessage);

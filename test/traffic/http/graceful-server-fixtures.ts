@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { vi } from 'vitest';
-import { GracefulServer, type GracefulServerOptions } from '../../../src/entries/http/node.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { listen, send } from './serve-listener.js';
+import { GracefulServer, type GracefulServerOptions } from '../../../src/entries/http/node.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { listen, send } from './serve-listener.ts';
 
 export const GET = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n';
 

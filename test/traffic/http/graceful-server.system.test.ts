@@ -3,12 +3,12 @@ import { createServer as createSecureServer } from 'node:https';
 import { buffer } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import { expect, it } from 'vitest';
-import { GracefulServer } from '../../../src/entries/http/node.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { QUIET_MS } from '../../../src/traffic/http/node/graceful-server.js';
-import { Authority } from '../../io/transport/certificates.js';
-import { listen } from './serve-listener.js';
-import { start } from './graceful-server-fixtures.js';
+import { GracefulServer } from '../../../src/entries/http/node.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { QUIET_MS } from '../../../src/traffic/http/node/graceful-server.ts';
+import { Authority } from '../../io/transport/certificates.ts';
+import { listen } from './serve-listener.ts';
+import { start } from './graceful-server-fixtures.ts';
 
 it('graceful shutdown lets a slow client receive all of a large response', async () => {
   const { web, ask, clock } = await start();

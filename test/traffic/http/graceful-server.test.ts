@@ -3,11 +3,11 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { GracefulServer } from '../../../src/entries/http/node.js';
-import { inspect } from '../../../src/entries/inspect.js';
-import { QUIET_MS } from '../../../src/traffic/http/node/graceful-server.js';
-import { listen, send } from './serve-listener.js';
-import { GET, start } from './graceful-server-fixtures.js';
+import { GracefulServer } from '../../../src/entries/http/node.ts';
+import { inspect } from '../../../src/entries/inspect.ts';
+import { QUIET_MS } from '../../../src/traffic/http/node/graceful-server.ts';
+import { listen, send } from './serve-listener.ts';
+import { GET, start } from './graceful-server-fixtures.ts';
 
 it('close() lets an in-flight request finish, then closes its connection', async () => {
   const { web, ask, server } = await start();

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../support/mutants.js';
+import type { Mutant } from '../../support/mutants.ts';
 
 const fetching = 'test/traffic/http/balanced-fetch.test.ts';
 const answered = 'test/traffic/http/response-watcher.test.ts';

@@ -2,10 +2,10 @@ import { expect, it, vi } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { retrying } from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
-import { wasNotSent, wasNotSentTo } from '../../../src/base/core/error-meaning.js';
-import { withUnknownOutcome } from '../../../src/base/core/outcome.js';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../support/warnings.js';
+import { wasNotSent, wasNotSentTo } from '../../../src/base/core/error-meaning.ts';
+import { withUnknownOutcome } from '../../../src/base/core/outcome.ts';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 const failure = (fields: object): Error =>
   new TypeError('fetch failed', { cause: Object.assign(new Error('no'), fields) });

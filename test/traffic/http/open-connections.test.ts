@@ -7,13 +7,13 @@ import { ConnectionLimits } from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
 import type { ReverseProxyOptions } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
-import { spinUntil } from '../../support/until.js';
-import { SmallServer } from '../health/node/small-server.js';
-import { dial, sendByte, startListener, startProxy } from '../tcp/loopback.js';
-import { fakeFetch } from './fake-fetch.js';
-import { start as startGracefulServer } from './graceful-server-fixtures.js';
-import { ProxyFixture } from './proxy-fixture.js';
-import { upgrade } from './reverse-proxy-fixtures.js';
+import { spinUntil } from '../../support/until.ts';
+import { SmallServer } from '../health/node/small-server.ts';
+import { dial, sendByte, startListener, startProxy } from '../tcp/loopback.ts';
+import { fakeFetch } from './fake-fetch.ts';
+import { start as startGracefulServer } from './graceful-server-fixtures.ts';
+import { ProxyFixture } from './proxy-fixture.ts';
+import { upgrade } from './reverse-proxy-fixtures.ts';
 
 /** Servers a and b, which accept upgrades, and never finish their responses to `/stream` and `/download`. */
 async function startWithOpenEnds(options: Partial<ReverseProxyOptions> = {}) {

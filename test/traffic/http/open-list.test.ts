@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { OpenList } from '../../../src/traffic/http/node/open-list.js';
+import { OpenList } from '../../../src/traffic/http/node/open-list.ts';
 
 it('an OpenList behaves like a Set under random adds and deletes', () => {
   fc.assert(

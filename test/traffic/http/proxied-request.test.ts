@@ -3,12 +3,12 @@ import type { IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { ProxyHost } from '../../../src/traffic/http/node/proxy-host.js';
-import { spinUntil } from '../../support/until.js';
-import { SmallServer } from '../health/node/small-server.js';
-import { useMiddleware, ProxyFixture, serveRaw } from './proxy-fixture.js';
-import { respondWith, upgrade } from './reverse-proxy-fixtures.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { ProxyHost } from '../../../src/traffic/http/node/proxy-host.ts';
+import { spinUntil } from '../../support/until.ts';
+import { SmallServer } from '../health/node/small-server.ts';
+import { useMiddleware, ProxyFixture, serveRaw } from './proxy-fixture.ts';
+import { respondWith, upgrade } from './reverse-proxy-fixtures.ts';
 
 const SWITCHING = 'HTTP/1.1 101 Switching\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
 const failing = (error: string) => serveRaw(`HTTP/1.1 503 No\r\nQuorate-Error: ${error}\r\nContent-Length: 0\r\n\r\n`);

@@ -5,10 +5,10 @@ import type { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ReverseProxyOptions } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
-import { spinUntil } from '../../support/until.js';
-import { freePort, SmallServer } from '../health/node/small-server.js';
-import { Authority } from '../../io/transport/certificates.js';
-import { answerTo, headOf, useMiddleware, ProxyFixture, serveRaw } from './proxy-fixture.js';
+import { spinUntil } from '../../support/until.ts';
+import { freePort, SmallServer } from '../health/node/small-server.ts';
+import { Authority } from '../../io/transport/certificates.ts';
+import { answerTo, headOf, useMiddleware, ProxyFixture, serveRaw } from './proxy-fixture.ts';
 
 const mirror: RequestListener = (request, response) => void request.pipe(response);
 const EMPTY = 'HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n';

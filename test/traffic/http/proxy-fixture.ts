@@ -14,7 +14,7 @@ import {
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { reverseProxy, type ReverseProxy, type ReverseProxyOptions } from 'quorate/http/node';
-import { SmallServer } from '../health/node/small-server.js';
+import { SmallServer } from '../health/node/small-server.ts';
 
 /** A fully read response. */
 export interface ProxyResponse {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ProxyFixture, serveRaw } from './proxy-fixture.js';
-import { OK } from './proxy-headers-fixtures.js';
+import { ProxyFixture, serveRaw } from './proxy-fixture.ts';
+import { OK } from './proxy-headers-fixtures.ts';
 
 describe('a proxied response', () => {
   it('keeps all of its 2,100 headers', async () => {

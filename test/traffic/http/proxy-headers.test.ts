@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { type IncomingHttpHeaders, type IncomingMessage, type RequestListener } from 'node:http';
 import { describe, expect, it } from 'vitest';
 import type { HeaderChanges } from 'quorate/http/node';
-import { catchWarnings } from '../../support/warnings.js';
-import { bodyFramingOf, requestHead } from '../../../src/traffic/http/node/request.js';
-import { SmallServer } from '../health/node/small-server.js';
-import { answerTo, useMiddleware, ProxyFixture, serveRaw, utf8 } from './proxy-fixture.js';
-import { OK } from './proxy-headers-fixtures.js';
+import { catchWarnings } from '../../support/warnings.ts';
+import { bodyFramingOf, requestHead } from '../../../src/traffic/http/node/request.ts';
+import { SmallServer } from '../health/node/small-server.ts';
+import { answerTo, useMiddleware, ProxyFixture, serveRaw, utf8 } from './proxy-fixture.ts';
+import { OK } from './proxy-headers-fixtures.ts';
 
 const echo: RequestListener = ({ headers }, response) => void response.end(JSON.stringify(headers), 'latin1');
 const seen = ({ body }: { readonly body: string }): IncomingHttpHeaders => JSON.parse(body) as IncomingHttpHeaders;

@@ -4,10 +4,10 @@ import { connect, createServer, type ClientHttp2Stream, type OutgoingHttpHeaders
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { reverseProxy } from 'quorate/http/node';
-import { spinUntil } from '../../support/until.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { SmallServer } from '../health/node/small-server.js';
-import { serveRaw } from './proxy-fixture.js';
+import { spinUntil } from '../../support/until.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { SmallServer } from '../health/node/small-server.ts';
+import { serveRaw } from './proxy-fixture.ts';
 
 async function start(back: SmallServer | RequestListener) {
   const { node } = back instanceof SmallServer ? back : await SmallServer.http(back);

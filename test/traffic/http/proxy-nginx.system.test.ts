@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startNginx, type NginxServer } from '../../support/servers/nginx.js';
-import { answerTo, ProxyFixture } from './proxy-fixture.js';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startNginx, type NginxServer } from '../../support/servers/nginx.ts';
+import { answerTo, ProxyFixture } from './proxy-fixture.ts';
 
 describe.runIf(isInstalled('nginx'))('the proxy in front of nginx', () => {
   const file = randomBytes(4 << 20).toString('hex');

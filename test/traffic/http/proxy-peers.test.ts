@@ -4,9 +4,9 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { spinUntil } from '../../support/until.js';
-import { SmallServer } from '../health/node/small-server.js';
-import { answerTo, headOf, useMiddleware, ProxyFixture, serveRaw, utf8 } from './proxy-fixture.js';
+import { spinUntil } from '../../support/until.ts';
+import { SmallServer } from '../health/node/small-server.ts';
+import { answerTo, headOf, useMiddleware, ProxyFixture, serveRaw, utf8 } from './proxy-fixture.ts';
 
 const OK = 'HTTP/1.1 200 OK\r\n';
 const CHUNKED = `${OK}Transfer-Encoding: chunked\r\n`;

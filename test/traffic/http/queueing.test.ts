@@ -6,9 +6,9 @@ import { ConnectionLimits } from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
 import { reverseProxy } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { listen, send, serveListener } from './serve-listener.js';
-import { nextTurn } from '../../support/next-turn.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { listen, send, serveListener } from './serve-listener.ts';
+import { nextTurn } from '../../support/next-turn.ts';
 
 function busyFetch(queueTimeoutMs = 5000) {
   const clock = new VirtualClock();

@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { balancedFetch } from 'quorate/http';
-import { SmallServer } from '../health/node/small-server.js';
-import { fakeFetch } from './fake-fetch.js';
+import { SmallServer } from '../health/node/small-server.ts';
+import { fakeFetch } from './fake-fetch.ts';
 
 const POST = {
   method: 'POST',

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ReplayableBody } from '../../../src/traffic/http/replayable-body.js';
+import { ReplayableBody } from '../../../src/traffic/http/replayable-body.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { balancedFetch, type Fetch } from '../../../src/entries/http.js';
-import { refused } from './fake-fetch.js';
+import { balancedFetch, type Fetch } from '../../../src/entries/http.ts';
+import { refused } from './fake-fetch.ts';
 
 const ORIGIN = 'http://shop.test';
 const request = (init?: RequestInit) => new Request(`${ORIGIN}/other`, init);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkRequest, hasBrokenBody, readRequest, withReplayableBody } from '../../../src/traffic/http/request.js';
+import { checkRequest, hasBrokenBody, readRequest, withReplayableBody } from '../../../src/traffic/http/request.ts';
 
 const ORIGIN = 'http://shop.test';
 const read = (input: string | URL | Request, init?: RequestInit) => readRequest(input, init, ORIGIN, true);

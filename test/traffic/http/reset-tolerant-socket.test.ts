@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { asStream } from '../../../src/traffic/http/node/reset-tolerant-socket.js';
+import { asStream } from '../../../src/traffic/http/node/reset-tolerant-socket.ts';
 
 function setUp() {
   const echo = new PassThrough();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { SmoothMember } from '../../../src/traffic/balancer/nginx-least-connections.js';
-import { ResponseTimes } from '../../../src/traffic/http/response-times.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { SmoothMember } from '../../../src/traffic/balancer/nginx-least-connections.ts';
+import { ResponseTimes } from '../../../src/traffic/http/response-times.ts';
 
 /** A server that has answered one request after `callMs`, and has another in flight. */
 function busyServer(callMs: number) {

@@ -1,7 +1,7 @@
 import type { RequestListener } from 'node:http';
 import { balancedFetch, type BalancedFetch } from 'quorate/http';
 import type { VirtualClock } from 'quorate/testing';
-import { SmallServer } from '../health/node/small-server.js';
+import { SmallServer } from '../health/node/small-server.ts';
 
 /** Starts a real server. Returns a client for it, and a getter for the client's in-flight count. */
 export async function serve(

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { serve } from './response-watcher-fixtures.js';
+import { serve } from './response-watcher-fixtures.ts';
 
 const MEBIBYTE = 1 << 20;
 

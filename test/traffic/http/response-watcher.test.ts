@@ -5,9 +5,9 @@ import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { balancedFetch } from 'quorate/http';
 import { VirtualClock } from 'quorate/testing';
-import { freePort, SmallServer } from '../health/node/small-server.js';
-import { fakeFetch } from './fake-fetch.js';
-import { serve } from './response-watcher-fixtures.js';
+import { freePort, SmallServer } from '../health/node/small-server.ts';
+import { fakeFetch } from './fake-fetch.ts';
+import { serve } from './response-watcher-fixtures.ts';
 
 const json: RequestListener = (_, response) => response.setHeader('content-type', 'application/json').end('{"a":1}');
 

@@ -2,10 +2,10 @@ import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type IncomingMessage } from 'node:http';
 import { describe, expect, it } from 'vitest';
-import { SmallServer } from '../health/node/small-server.js';
-import { budget } from '../../support/budget.js';
-import { ProxyFixture } from './proxy-fixture.js';
-import { respondWith, createLatch, upgrade } from './reverse-proxy-fixtures.js';
+import { SmallServer } from '../health/node/small-server.ts';
+import { budget } from '../../support/budget.ts';
+import { ProxyFixture } from './proxy-fixture.ts';
+import { respondWith, createLatch, upgrade } from './reverse-proxy-fixtures.ts';
 
 describe('a proxied request', () => {
   it('delivers a large body intact to a slow server', async () => {

@@ -7,12 +7,12 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { RetryBudget } from 'quorate/balancer/layers';
 import { reverseProxy, type ErrorPage, type ProxyFailure, type ReverseProxyOptions } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
-import { catchWarnings } from '../../support/warnings.js';
-import { freePort, SmallServer } from '../health/node/small-server.js';
-import { Authority } from '../../io/transport/certificates.js';
-import { budget } from '../../support/budget.js';
-import { answerTo, ProxyFixture, type ProxyResponse } from './proxy-fixture.js';
-import { respondWith, createLatch, upgrade } from './reverse-proxy-fixtures.js';
+import { catchWarnings } from '../../support/warnings.ts';
+import { freePort, SmallServer } from '../health/node/small-server.ts';
+import { Authority } from '../../io/transport/certificates.ts';
+import { budget } from '../../support/budget.ts';
+import { answerTo, ProxyFixture, type ProxyResponse } from './proxy-fixture.ts';
+import { respondWith, createLatch, upgrade } from './reverse-proxy-fixtures.ts';
 
 /** Responds with the received request as JSON. */
 const echo: RequestListener = (request, response) => {

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { RoundRobin, type Balancer } from 'quorate/balancer';
 import { VirtualClock } from 'quorate/testing';
-import { HttpAttempts } from '../../../src/traffic/http/attempts.js';
-import type { ServersOptions } from '../../../src/traffic/http/server-options.js';
-import { ServerPool } from '../../../src/traffic/http/server-pool.js';
+import { HttpAttempts } from '../../../src/traffic/http/attempts.ts';
+import type { ServersOptions } from '../../../src/traffic/http/server-options.ts';
+import { ServerPool } from '../../../src/traffic/http/server-pool.ts';
 import { ConnectionLimits, PriorityLevels } from 'quorate/balancer/layers';
 
 const GET = { url: '/', method: 'GET', headers: {}, canRepeat: true };

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.js';
-import { balancedFetch } from '../../../src/entries/http.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { ResponseTimes } from '../../../src/traffic/http/response-times.js';
-import { WeightedLeastBusy } from '../../../src/traffic/http/weighted-least-busy.js';
-import { DefaultTcpBalancer } from '../../../src/traffic/tcp/node/default-balancer.js';
-import { drive } from '../../services/jobs/drive.js';
+import { seededRandom } from '../../../src/base/core/random.ts';
+import { balancedFetch } from '../../../src/entries/http.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { ResponseTimes } from '../../../src/traffic/http/response-times.ts';
+import { WeightedLeastBusy } from '../../../src/traffic/http/weighted-least-busy.ts';
+import { DefaultTcpBalancer } from '../../../src/traffic/tcp/node/default-balancer.ts';
+import { drive } from '../../services/jobs/drive.ts';
 
 type Weights = Record<string, number>;
 

@@ -6,10 +6,10 @@ import { LeastConnections } from 'quorate/balancer';
 import { ConnectionLimits } from 'quorate/balancer/layers';
 import { balancedFetch, type BalancedFetchOptions, type StickyBy, type StickyOptions } from 'quorate/http';
 import { VirtualClock } from 'quorate/testing';
-import { catchWarnings } from '../../support/warnings.js';
-import { SmallServer } from '../health/node/small-server.js';
-import { fakeFetch } from './fake-fetch.js';
-import { ProxyFixture } from './proxy-fixture.js';
+import { catchWarnings } from '../../support/warnings.ts';
+import { SmallServer } from '../health/node/small-server.ts';
+import { fakeFetch } from './fake-fetch.ts';
+import { ProxyFixture } from './proxy-fixture.ts';
 
 type Fields = Record<string, string>;
 type Options = Pick<BalancedFetchOptions, 'sticky' | 'balancer' | 'clock' | 'ejection'>;

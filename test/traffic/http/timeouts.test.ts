@@ -3,9 +3,9 @@ import { RoundRobin } from 'quorate/balancer';
 import { ConnectionLimits } from 'quorate/balancer/layers';
 import { balancedFetch, type Fetch } from 'quorate/http';
 import { VirtualClock } from 'quorate/testing';
-import { spinUntil } from '../../support/until.js';
-import { fakeFetch, refused, reset } from './fake-fetch.js';
-import { ProxyFixture } from './proxy-fixture.js';
+import { spinUntil } from '../../support/until.ts';
+import { fakeFetch, refused, reset } from './fake-fetch.ts';
+import { ProxyFixture } from './proxy-fixture.ts';
 
 it.each([
   ['PUT', 'a string', 2, () => 'tea'],

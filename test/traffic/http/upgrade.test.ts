@@ -6,10 +6,10 @@ import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { Authority } from '../../io/transport/certificates.js';
-import { answerTo, ProxyFixture, serveRaw } from './proxy-fixture.js';
-import { upgrade } from './reverse-proxy-fixtures.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { Authority } from '../../io/transport/certificates.ts';
+import { answerTo, ProxyFixture, serveRaw } from './proxy-fixture.ts';
+import { upgrade } from './reverse-proxy-fixtures.ts';
 
 const echo: RequestListener = (request, response) => void request.pipe(response);
 const LARGE = 'x'.repeat(1 << 20);

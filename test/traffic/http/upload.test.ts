@@ -2,8 +2,8 @@ import type { IncomingMessage } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
-import { restoreBody } from '../../../src/traffic/http/node/parsed-body.js';
-import { MAX_DRAINED_BYTES, Upload } from '../../../src/traffic/http/node/upload.js';
+import { restoreBody } from '../../../src/traffic/http/node/parsed-body.ts';
+import { MAX_DRAINED_BYTES, Upload } from '../../../src/traffic/http/node/upload.ts';
 
 describe('an upload', () => {
   function setUp() {

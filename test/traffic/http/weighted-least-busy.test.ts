@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Lease } from 'quorate/balancer';
-import { pickExcept } from '../../../src/traffic/balancer/layers/pick-except.js';
-import { WeightedLeastBusy } from '../../../src/traffic/http/weighted-least-busy.js';
+import { pickExcept } from '../../../src/traffic/balancer/layers/pick-except.ts';
+import { WeightedLeastBusy } from '../../../src/traffic/http/weighted-least-busy.ts';
 
 /** Returns how many of 100 requests go to server a. Requests to other servers never end. */
 function picksOfA(balancer: WeightedLeastBusy, failed: boolean): number {

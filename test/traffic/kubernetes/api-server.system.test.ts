@@ -5,19 +5,19 @@ import type { AddressInfo } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import type { QuorateError } from '../../../src/entries/core.js';
-import { reverseProxy } from '../../../src/entries/http/node.js';
+import type { QuorateError } from '../../../src/entries/core.ts';
+import { reverseProxy } from '../../../src/entries/http/node.ts';
 import {
   connectKubernetes,
   kubernetesEndpoints,
   type KubernetesEndpointsOptions,
   type KubernetesOptions,
-} from '../../../src/entries/kubernetes.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { isInstalled } from '../../support/servers/installed.js';
-import { startKubernetes, type KubernetesServer } from '../../support/servers/kubernetes.js';
-import { until } from '../../support/until.js';
-import { slice } from './mock-api.js';
+} from '../../../src/entries/kubernetes.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { startKubernetes, type KubernetesServer } from '../../support/servers/kubernetes.ts';
+import { until } from '../../support/until.ts';
+import { slice } from './mock-api.ts';
 
 const SLICES = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';
 const rulesFor = (...verbs: string[]) => [{ apiGroups: ['discovery.k8s.io'], resources: ['endpointslices'], verbs }];

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { processHolds } from '../../../src/base/waiting/process-hold.js';
-import { systemClock } from '../../../src/entries/core.js';
-import type { KubernetesError } from '../../../src/entries/kubernetes.js';
-import type { ApiCall } from '../../../src/traffic/kubernetes/calls.js';
-import { nextTurn } from '../../support/next-turn.js';
-import { MockApi, refused, reset, type Reply } from './mock-api.js';
+import { processHolds } from '../../../src/base/waiting/process-hold.ts';
+import { systemClock } from '../../../src/entries/core.ts';
+import type { KubernetesError } from '../../../src/entries/kubernetes.ts';
+import type { ApiCall } from '../../../src/traffic/kubernetes/calls.ts';
+import { nextTurn } from '../../support/next-turn.ts';
+import { MockApi, refused, reset, type Reply } from './mock-api.ts';
 
 const resource = { group: 'coordination.k8s.io', version: 'v1', plural: 'leases' };
 const update: ApiCall = { verb: 'update', resource, namespace: 'shop', name: 'jobs', body: { a: 1 } };

@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { connectKubernetes, type KubernetesOptions } from '../../../src/entries/kubernetes.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import type { ApiCall } from '../../../src/traffic/kubernetes/calls.js';
-import { Authority } from '../../io/transport/certificates.js';
+import { connectKubernetes, type KubernetesOptions } from '../../../src/entries/kubernetes.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import type { ApiCall } from '../../../src/traffic/kubernetes/calls.ts';
+import { Authority } from '../../io/transport/certificates.ts';
 
 const issue = async (name: string, root?: Authority) => {
   const authority = await (root?.intermediate(name) ?? Authority.create(name));

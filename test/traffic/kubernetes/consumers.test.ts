@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { followEndpoints, RoundRobin } from '../../../src/entries/balancer.js';
-import { balancedFetch } from '../../../src/entries/http.js';
-import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
-import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { nextTurn } from '../../support/next-turn.js';
-import { MockApi, slice } from './mock-api.js';
+import { followEndpoints, RoundRobin } from '../../../src/entries/balancer.ts';
+import { balancedFetch } from '../../../src/entries/http.ts';
+import { kubernetesEndpoints } from '../../../src/entries/kubernetes.ts';
+import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { nextTurn } from '../../support/next-turn.ts';
+import { MockApi, slice } from './mock-api.ts';
 
 function setUp() {
   const api = Object.assign(new MockApi(), { items: [slice('a', ['10.0.0.1'])] });

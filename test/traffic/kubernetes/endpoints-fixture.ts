@@ -1,9 +1,9 @@
 import { onTestFinished } from 'vitest';
-import type { QuorateError } from '../../../src/entries/core.js';
-import type { Endpoint } from '../../../src/entries/health.js';
-import { kubernetesEndpoints, type KubernetesEndpointsOptions } from '../../../src/entries/kubernetes.js';
-import { nextTurn } from '../../support/next-turn.js';
-import { MockApi } from './mock-api.js';
+import type { QuorateError } from '../../../src/entries/core.ts';
+import type { Endpoint } from '../../../src/entries/health.ts';
+import { kubernetesEndpoints, type KubernetesEndpointsOptions } from '../../../src/entries/kubernetes.ts';
+import { nextTurn } from '../../support/next-turn.ts';
+import { MockApi } from './mock-api.ts';
 
 /**
  * Follows the Service `stock` on a mock API, with maximum backoff. Resolves once the first list and watch have been

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { follow } from './endpoints-fixture.js';
-import { page } from './list-watch-fixtures.js';
+import { follow } from './endpoints-fixture.ts';
+import { page } from './list-watch-fixtures.ts';
 
 describe('a list request', () => {
   it('is abandoned after 1000 pages', async () => {

@@ -1,14 +1,14 @@
 import { PassThrough } from 'node:stream';
-import type { Cancel } from '../../../src/base/core/clock.js';
-import { onAbort, unlessAborted } from '../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import type { Cancel } from '../../../src/base/core/clock.ts';
+import { onAbort, unlessAborted } from '../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import {
   KubernetesClient,
   type ApiResponse,
   type ApiRequest,
   type ClientSettings,
-} from '../../../src/traffic/kubernetes/client.js';
-import { nextTurn } from '../../support/next-turn.js';
+} from '../../../src/traffic/kubernetes/client.ts';
+import { nextTurn } from '../../support/next-turn.ts';
 
 /** A request as received by the mock. */
 export interface RecordedApiRequest extends ApiRequest {

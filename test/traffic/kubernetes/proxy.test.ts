@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
-import { connectKubernetes, kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
-import { slice } from './mock-api.js';
+import { connectKubernetes, kubernetesEndpoints } from '../../../src/entries/kubernetes.ts';
+import { slice } from './mock-api.ts';
 
 it('`connectKubernetes` allows plain HTTP to a loopback proxy, and sends no token', async () => {
   const tokens = new Set<unknown>();

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { readLines, readWhole } from '../../../src/traffic/kubernetes/responses.js';
+import { readLines, readWhole } from '../../../src/traffic/kubernetes/responses.ts';
 
 const call = { verb: 'list', namespace: 'shop', resource: { group: 'g', version: 'v1', plural: 'things' } } as const;
 const bodyOf = (...chunks: string[]) => Readable.from(chunks.map((chunk) => Buffer.from(chunk)));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
-import { follow } from './endpoints-fixture.js';
-import { MockApi, slice } from './mock-api.js';
+import { kubernetesEndpoints } from '../../../src/entries/kubernetes.ts';
+import { follow } from './endpoints-fixture.ts';
+import { MockApi, slice } from './mock-api.ts';
 
 const pod = (address: string, conditions: object | null) => ({ addresses: [address], conditions });
 const v6 = (name: string, ...addresses: string[]) => slice(name, addresses, { addressType: 'IPv6' });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { RoundRobin } from '../../../src/entries/balancer.js';
-import { hedged, retrying } from '../../../src/entries/balancer/layers.js';
-import { httpStatusOf, meaningOf, QuorateError, TimeoutError, wasNotSent } from '../../../src/entries/core.js';
-import { gather, or, sloppyQuorum } from '../../../src/entries/quorum.js';
-import { Failover, Fallback, RefusedError, Retry } from '../../../src/entries/resilience.js';
-import { RequestError } from '../../../src/entries/rpc.js';
+import { RoundRobin } from '../../../src/entries/balancer.ts';
+import { hedged, retrying } from '../../../src/entries/balancer/layers.ts';
+import { httpStatusOf, meaningOf, QuorateError, TimeoutError, wasNotSent } from '../../../src/entries/core.ts';
+import { gather, or, sloppyQuorum } from '../../../src/entries/quorum.ts';
+import { Failover, Fallback, RefusedError, Retry } from '../../../src/entries/resilience.ts';
+import { RequestError } from '../../../src/entries/rpc.ts';
 
 const connectError = () => Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
 const timeOut = () => Promise.reject(new TimeoutError('the server', 5));

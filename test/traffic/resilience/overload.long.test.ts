@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { overload, SECONDS, INCIDENT_SECONDS, type Overload, type SecondStats } from './overload.js';
+import { overload, SECONDS, INCIDENT_SECONDS, type Overload, type SecondStats } from './overload.ts';
 
 /** Returns the fraction of calls answered in a range of seconds. */
 function successRate(seconds: readonly SecondStats[], from: number, to = SECONDS): number {

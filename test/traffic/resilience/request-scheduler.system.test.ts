@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Load } from './request-scheduler-fixtures.js';
+import { Load } from './request-scheduler-fixtures.ts';
 
 describe('RequestScheduler', () => {
   it('sheds low-priority requests at a growing rate under sustained overload, then recovers', async () => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ClosedError, InvalidOptionError, OverloadedError, TimeoutError } from 'quorate/core';
 import { RequestScheduler } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { Load } from './request-scheduler-fixtures.js';
+import { Load } from './request-scheduler-fixtures.ts';
 
 describe('RequestScheduler', () => {
   it('enforces `maxConcurrent`, and serves by priority and then in FIFO order', async () => {

@@ -10,8 +10,8 @@ import {
   Retry,
 } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { ERRORS } from '../../../src/base/core/error-table.js';
-import { isCallersMistake, isFinalError, isNotYet, isSameEverywhere } from '../../../src/traffic/resilience/verdict.js';
+import { ERRORS } from '../../../src/base/core/error-table.ts';
+import { isCallersMistake, isFinalError, isNotYet, isSameEverywhere } from '../../../src/traffic/resilience/verdict.ts';
 
 /** Creates an error as a server would return it. */
 const serverError = (code: string, outcome: 'failed' | 'unknown' = 'failed'): Error =>

@@ -2,7 +2,7 @@ import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import type { QuorateError } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
-import { WaitingQueue } from '../../../src/traffic/resilience/waiting-queue.js';
+import { WaitingQueue } from '../../../src/traffic/resilience/waiting-queue.ts';
 
 /** Fills a queue with calls 5 ms apart, and collects their results or error codes. */
 function setUp(priorities: number[], signal?: AbortSignal) {

@@ -13,7 +13,7 @@ import {
   type Policy,
 } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { catchWarnings } from '../../support/warnings.js';
+import { catchWarnings } from '../../support/warnings.ts';
 
 const clock = new VirtualClock();
 const fallback = new Fallback({ use: () => 'stored' });

@@ -11,8 +11,8 @@ import {
   type RpcClientOptions,
 } from 'quorate/rpc';
 import { ConnectionLimits, OutlierEjection } from 'quorate/balancer/layers';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { Scene } from './scene.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { Scene } from './scene.ts';
 
 const service = defineService('s', { get: method({ input: type<number>(), idempotent: true }) });
 const IDS = ['a', 'b', 'c'];

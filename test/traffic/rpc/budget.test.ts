@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { Budget } from '../../../src/traffic/rpc/budget.js';
-import { InputQuota, MessageMemory } from '../../../src/traffic/rpc/memory.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { Budget } from '../../../src/traffic/rpc/budget.ts';
+import { InputQuota, MessageMemory } from '../../../src/traffic/rpc/memory.ts';
 
 it('the memory budget evicts a stalled call, but not a call that is idle because it waits for more memory', async () => {
   const clock = new VirtualClock();

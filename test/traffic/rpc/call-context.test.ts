@@ -2,11 +2,11 @@ import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { defineService, implement, method, type } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { ServedCall } from '../../../src/traffic/rpc/call-context.js';
-import { OpenCalls } from '../../../src/traffic/rpc/open-calls.js';
-import { mathScene } from './math-service.js';
-import { Scene } from './scene.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { ServedCall } from '../../../src/traffic/rpc/call-context.ts';
+import { OpenCalls } from '../../../src/traffic/rpc/open-calls.ts';
+import { mathScene } from './math-service.ts';
+import { Scene } from './scene.ts';
 
 function setUp(timeoutMs = 70) {
   const clock = new VirtualClock(1234);

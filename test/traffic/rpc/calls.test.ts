@@ -1,9 +1,9 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { QuorateError, type StandardSchema } from '../../../src/entries/core.js';
-import { RequestError } from '../../../src/entries/host.js';
-import { defineService, implement, method, type, type CallContext } from '../../../src/entries/rpc.js';
-import { Scene } from './scene.js';
+import { QuorateError, type StandardSchema } from '../../../src/entries/core.ts';
+import { RequestError } from '../../../src/entries/host.ts';
+import { defineService, implement, method, type, type CallContext } from '../../../src/entries/rpc.ts';
+import { Scene } from './scene.ts';
 
 /** A schema that parses a string of digits into a number, synchronously or, with `later`, asynchronously. */
 function digits(later = false): StandardSchema<string, number> {
@@ -288,7 +288,7 @@ describe('a request that is not a call', () => {
     [['constructor', '', 1]],
   ])('is refused: %j', async (body) => {
     const { time } = await scene();
-    const { openRequests } = await import('../../../src/entries/host.js');
+    const { openRequests } = await import('../../../src/entries/host.ts');
     const requests = openRequests(time.transport('stranger').channel('rpc'), { clock: time.clock });
     await time.clock.run(0);
     const error = await time.rejection(requests.request('server', body));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { RoundRobin } from '../../../src/entries/balancer.js';
-import { math, services } from './math-service.js';
-import { Scene } from './scene.js';
+import { RoundRobin } from '../../../src/entries/balancer.ts';
+import { math, services } from './math-service.ts';
+import { Scene } from './scene.ts';
 
 describe('a server that stops', () => {
   it('notifies an early client even after hundreds of other clients have come and gone', async () => {

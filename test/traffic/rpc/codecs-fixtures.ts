@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import { protobufCodec } from '../../../src/entries/rpc.js';
+import { protobufCodec } from '../../../src/entries/rpc.ts';
 
 export const { root } = protobuf.parse(`
   syntax = "proto3";

@@ -1,6 +1,6 @@
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { codecs } from './codecs-fixtures.js';
+import { codecs } from './codecs-fixtures.ts';
 
 describe('protobufCodec', () => {
   it('refuses invalid bytes and messages that are nested too deeply', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import type { Codec } from '../../../src/entries/core.js';
-import { openRequests, RequestError } from '../../../src/entries/host.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import type { Codec } from '../../../src/entries/core.ts';
+import { openRequests, RequestError } from '../../../src/entries/host.ts';
 import {
   defineService,
   implement,
@@ -13,13 +13,13 @@ import {
   type CallCodec,
   type RpcClientOptions,
   type RpcServerOptions,
-} from '../../../src/entries/rpc.js';
-import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { Negotiation } from '../../../src/traffic/rpc/negotiation.js';
-import { toArray } from '../../support/to-array.js';
-import { Scene } from './scene.js';
-import { codecs, root } from './codecs-fixtures.js';
+} from '../../../src/entries/rpc.ts';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { Negotiation } from '../../../src/traffic/rpc/negotiation.ts';
+import { toArray } from '../../support/to-array.ts';
+import { Scene } from './scene.ts';
+import { codecs, root } from './codecs-fixtures.ts';
 
 interface Item {
   readonly name: string;

@@ -17,9 +17,9 @@ import {
 } from 'quorate/rpc';
 import { RateLimiter } from 'quorate/resilience';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { messages, scene } from './connect/scene.js';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { messages, scene } from './connect/scene.ts';
 
 beforeEach(resetWarnings);
 

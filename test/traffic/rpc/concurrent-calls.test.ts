@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { authentication, callMetrics, defineService, implement, method, type } from 'quorate/rpc';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { Scene } from './scene.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { Scene } from './scene.ts';
 
 const service = defineService('s', {
   wait: method({ input: type<number>(), output: type<string>() }),

@@ -1,9 +1,9 @@
 import protobuf from 'protobufjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { jsonCodec, protobufCodec, protobufService } from 'quorate/rpc';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { toJsonText } from '../../../src/traffic/rpc/json.js';
-import { catchWarnings } from '../../support/warnings.js';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { toJsonText } from '../../../src/traffic/rpc/json.ts';
+import { catchWarnings } from '../../support/warnings.ts';
 
 beforeEach(resetWarnings);
 

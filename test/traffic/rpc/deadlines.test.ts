@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { Clock } from '../../../src/entries/core.js';
-import { defineService, implement, method, rpcServer, type CallContext } from '../../../src/entries/rpc.js';
-import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
-import { Scene } from './scene.js';
+import type { Clock } from '../../../src/entries/core.ts';
+import { defineService, implement, method, rpcServer, type CallContext } from '../../../src/entries/rpc.ts';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
+import { Scene } from './scene.ts';
 
 const jobs = defineService('jobs', { run: method() });
 const never = (): Promise<never> => new Promise(() => {});

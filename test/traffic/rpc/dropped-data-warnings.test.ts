@@ -1,11 +1,11 @@
 import { beforeEach, expect, it } from 'vitest';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { answerMetadata, implement, RequestError, type CallContext } from '../../../src/entries/rpc.js';
-import { withMetadata } from '../../../src/traffic/rpc/header-metadata.js';
-import { propagateMetadata } from '../../../src/traffic/rpc/metadata.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { echo, messages, scene, streamOf } from './connect/scene.js';
-import { dial, send, serve } from './grpc/scene.js';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { answerMetadata, implement, RequestError, type CallContext } from '../../../src/entries/rpc.ts';
+import { withMetadata } from '../../../src/traffic/rpc/header-metadata.ts';
+import { propagateMetadata } from '../../../src/traffic/rpc/metadata.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { echo, messages, scene, streamOf } from './connect/scene.ts';
+import { dial, send, serve } from './grpc/scene.ts';
 
 beforeEach(resetWarnings);
 

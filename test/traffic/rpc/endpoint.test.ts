@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { rpcClient } from '../../../src/entries/rpc.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { rpcClient } from '../../../src/entries/rpc.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 
 it('closing a client twice leaves its transport usable for later clients', async () => {
   const options = { transport: new MemoryNetwork().transport('client'), servers: ['a'] };

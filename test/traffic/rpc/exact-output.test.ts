@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { exactOutput } from '../../../src/traffic/rpc/compat-exact.js';
+import { exactOutput } from '../../../src/traffic/rpc/compat-exact.ts';
 
 type Row = Record<string, unknown>;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
 import {
   defineService,
   implement,
@@ -9,13 +9,13 @@ import {
   type,
   type AnySchema,
   type RpcServer,
-} from '../../../src/entries/rpc.js';
-import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
-import { httpHandler } from '../../../src/entries/rpc/http.js';
-import { TRANSPORTS, type ConnectedRpcClient } from './promises/transports.js';
-import { Scene } from './scene.js';
-import { serviceClient } from '../../../src/traffic/rpc/service-client.js';
-import { mapItems } from '../../../src/traffic/rpc/streams/send-each.js';
+} from '../../../src/entries/rpc.ts';
+import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.ts';
+import { httpHandler } from '../../../src/entries/rpc/http.ts';
+import { TRANSPORTS, type ConnectedRpcClient } from './promises/transports.ts';
+import { Scene } from './scene.ts';
+import { serviceClient } from '../../../src/traffic/rpc/service-client.ts';
+import { mapItems } from '../../../src/traffic/rpc/streams/send-each.ts';
 
 async function connect(way: string, server: RpcServer): Promise<ConnectedRpcClient['client']> {
   if (way !== 'gRPC') return (await TRANSPORTS[way]!.connect([server], {})).client;

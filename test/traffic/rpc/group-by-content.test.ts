@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { groupByContent } from '../../../src/entries/rpc/http.js';
+import { groupByContent } from '../../../src/entries/rpc/http.ts';
 
 const groupOf = groupByContent(
   [

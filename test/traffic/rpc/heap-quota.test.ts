@@ -1,13 +1,13 @@
 import v8 from 'node:v8';
 import protobuf from 'protobufjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { protobufCodec } from '../../../src/entries/rpc.js';
-import { json } from '../../../src/traffic/rpc/json.js';
-import { decodeInput } from '../../../src/traffic/rpc/input-decoding.js';
-import { messagePack } from '../../../src/traffic/rpc/lone-surrogates.js';
-import { scene } from './connect/scene.js';
-import { protocols } from './protocols.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { protobufCodec } from '../../../src/entries/rpc.ts';
+import { json } from '../../../src/traffic/rpc/json.ts';
+import { decodeInput } from '../../../src/traffic/rpc/input-decoding.ts';
+import { messagePack } from '../../../src/traffic/rpc/lone-surrogates.ts';
+import { scene } from './connect/scene.ts';
+import { protocols } from './protocols.ts';
 
 /** Makes the heap appear to have an old generation of 24 MiB. */
 function shrinkHeap(usedMiB = 0): void {

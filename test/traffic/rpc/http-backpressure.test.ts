@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { envelope } from '../../../src/traffic/rpc/envelopes.js';
-import { ConnectCall } from '../../../src/traffic/rpc/http/connect/call.js';
-import { PlainCall } from '../../../src/traffic/rpc/http/plain-call.js';
-import { CallLimit } from '../../../src/traffic/rpc/http/serving.js';
-import { InputQuota, MessageMemory } from '../../../src/traffic/rpc/memory.js';
-import { openBody, scene } from './connect/scene.js';
-import { MemoryCalls } from './grpc/memory-calls.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { envelope } from '../../../src/traffic/rpc/envelopes.ts';
+import { ConnectCall } from '../../../src/traffic/rpc/http/connect/call.ts';
+import { PlainCall } from '../../../src/traffic/rpc/http/plain-call.ts';
+import { CallLimit } from '../../../src/traffic/rpc/http/serving.ts';
+import { InputQuota, MessageMemory } from '../../../src/traffic/rpc/memory.ts';
+import { openBody, scene } from './connect/scene.ts';
+import { MemoryCalls } from './grpc/memory-calls.ts';
 
 /** The server's memory budget fits four messages of this size. */
 const LARGE = 300_000;

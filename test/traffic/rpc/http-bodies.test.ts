@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { BodyWriter } from '../../../src/traffic/rpc/http/bodies.js';
-import { EMPTY_LINE, encodeLine, createLineReader, parseLine } from '../../../src/traffic/rpc/http/lines.js';
+import { BodyWriter } from '../../../src/traffic/rpc/http/bodies.ts';
+import { EMPTY_LINE, encodeLine, createLineReader, parseLine } from '../../../src/traffic/rpc/http/lines.ts';
 
 async function linesOf(chunks: string[], cancel = (): void => {}): Promise<unknown[]> {
   const start = (controller: ReadableStreamDefaultController<Uint8Array>): void => {

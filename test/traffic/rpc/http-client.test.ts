@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { defineService, jsonCodec, method, type } from 'quorate/rpc';
 import { httpClient, type HttpClientOptions } from 'quorate/rpc/http';
 import { VirtualClock } from 'quorate/testing';
-import { math } from './math-service.js';
+import { math } from './math-service.ts';
 
 /** A client whose requests are all refused with this status and code. */
 function refusedClient(status: number, code: string, options: Partial<HttpClientOptions> = {}) {

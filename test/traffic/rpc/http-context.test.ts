@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { answerMetadata, defineService, implement, method, rpcServer, setCookie } from '../../../src/entries/rpc.js';
-import type { CallContext } from '../../../src/entries/rpc.js';
-import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
-import { scene } from './connect/scene.js';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { answerMetadata, defineService, implement, method, rpcServer, setCookie } from '../../../src/entries/rpc.ts';
+import type { CallContext } from '../../../src/entries/rpc.ts';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
+import { scene } from './connect/scene.ts';
 
 const call = () => new Request('http://api/echo/one', { method: 'POST' });
 

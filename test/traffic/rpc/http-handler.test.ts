@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { defineService, implement, method, RequestError, rpcServer, type } from '../../../src/entries/rpc.js';
-import { httpHandler } from '../../../src/entries/rpc/http.js';
-import { handlers, math } from './math-service.js';
+import { defineService, implement, method, RequestError, rpcServer, type } from '../../../src/entries/rpc.ts';
+import { httpHandler } from '../../../src/entries/rpc/http.ts';
+import { handlers, math } from './math-service.ts';
 
 const shop = defineService('shop', { ask: method({ input: type<null>(), output: type<unknown>() }) });
 

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { logging } from 'quorate/rpc';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { CallLimit } from '../../../src/traffic/rpc/http/serving.js';
-import { nextTurn } from '../../support/next-turn.js';
-import { messages, openBody, scene, streamOf } from './connect/scene.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { CallLimit } from '../../../src/traffic/rpc/http/serving.ts';
+import { nextTurn } from '../../support/next-turn.ts';
+import { messages, openBody, scene, streamOf } from './connect/scene.ts';
 
 const PLAIN = { 'content-type': 'application/json' };
 

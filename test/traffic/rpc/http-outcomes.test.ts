@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { defineService, method, type } from '../../../src/entries/rpc.js';
-import { httpClient } from '../../../src/entries/rpc/http.js';
+import { defineService, method, type } from '../../../src/entries/rpc.ts';
+import { httpClient } from '../../../src/entries/rpc/http.ts';
 
 const stock = defineService('stock', { reserve: method({ input: type<string>() }) });
 

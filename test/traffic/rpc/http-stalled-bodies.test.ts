@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { defineService, implement, method, rpcServer, type } from '../../../src/entries/rpc.js';
-import { httpHandler } from '../../../src/entries/rpc/http.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { defineService, implement, method, rpcServer, type } from '../../../src/entries/rpc.ts';
+import { httpHandler } from '../../../src/entries/rpc/http.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 it.each([
   ['content-length', '1000000000', 'too-large'],

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { RequestError } from '../../../src/entries/host.js';
-import { fetchListener } from '../../../src/entries/http/node.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { RequestError } from '../../../src/entries/host.ts';
+import { fetchListener } from '../../../src/entries/http/node.ts';
 import {
   defineService,
   implement,
@@ -13,11 +13,11 @@ import {
   type,
   type Handlers,
   type ServiceClient,
-} from '../../../src/entries/rpc.js';
-import { httpClient, httpHandler, type HttpHandlerOptions } from '../../../src/entries/rpc/http.js';
-import { budget } from '../../support/budget.js';
-import { toArray } from '../../support/to-array.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+} from '../../../src/entries/rpc.ts';
+import { httpClient, httpHandler, type HttpHandlerOptions } from '../../../src/entries/rpc/http.ts';
+import { budget } from '../../support/budget.ts';
+import { toArray } from '../../support/to-array.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 const numbers = defineService('numbers', {
   count: method({ input: type<number>(), output: type<number>(), stream: 'server' }),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
-import { scene } from './connect/scene.js';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { scene } from './connect/scene.ts';
 
 const LARGEST = Buffer.alloc(8 << 20);
 

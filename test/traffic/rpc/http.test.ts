@@ -1,12 +1,12 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RequestError } from '../../../src/entries/host.js';
-import { balancedFetch } from '../../../src/entries/http.js';
-import { fetchListener } from '../../../src/entries/http/node.js';
-import { defineService, implement, method, rpcServer, type, type CallContext } from '../../../src/entries/rpc.js';
-import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { RequestError } from '../../../src/entries/host.ts';
+import { balancedFetch } from '../../../src/entries/http.ts';
+import { fetchListener } from '../../../src/entries/http/node.ts';
+import { defineService, implement, method, rpcServer, type, type CallContext } from '../../../src/entries/rpc.ts';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
 
 const stock = defineService('stock', {
   reserve: method({ input: type<{ item: string }>(), output: type<{ left: number }>() }),

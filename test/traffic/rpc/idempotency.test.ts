@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { RequestError } from '../../../src/entries/host.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { RequestError } from '../../../src/entries/host.ts';
 import {
   defineService,
   idempotencyKeys,
@@ -9,8 +9,8 @@ import {
   type,
   type CallContext,
   type Middleware,
-} from '../../../src/entries/rpc.js';
-import { Scene } from './scene.js';
+} from '../../../src/entries/rpc.ts';
+import { Scene } from './scene.ts';
 
 const bank = defineService('bank', { pay: method({ input: type<number>(), output: type<number>() }) });
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { resetWarnings } from '../../../src/base/core/report.js';
-import { defineService, implement, jsonCodec, method, rpcServer, type } from '../../../src/entries/rpc.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { TRANSPORTS } from './promises/transports.js';
+import { resetWarnings } from '../../../src/base/core/report.ts';
+import { defineService, implement, jsonCodec, method, rpcServer, type } from '../../../src/entries/rpc.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { TRANSPORTS } from './promises/transports.ts';
 
 const restored = z.object({ at: z.coerce.date() });
 const orders = defineService('orders', {

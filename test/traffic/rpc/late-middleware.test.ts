@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { rpcClient, type Middleware, type OutgoingCall } from '../../../src/entries/rpc.js';
-import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { echo, scene } from './connect/scene.js';
+import { rpcClient, type Middleware, type OutgoingCall } from '../../../src/entries/rpc.ts';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { echo, scene } from './connect/scene.ts';
 
 it.each(['rpcClient', 'httpClient'])('%s uses middleware that is added before `service` is called', async (kind) => {
   const [{ server }, network] = [scene(), new MemoryNetwork()];

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { RoundRobin } from '../../../src/entries/balancer.js';
-import { rpcServer } from '../../../src/entries/rpc.js';
-import { math, services } from './math-service.js';
-import { Scene } from './scene.js';
+import { RoundRobin } from '../../../src/entries/balancer.ts';
+import { rpcServer } from '../../../src/entries/rpc.ts';
+import { math, services } from './math-service.ts';
+import { Scene } from './scene.ts';
 
 function start() {
   const time = new Scene();

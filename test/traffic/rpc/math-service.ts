@@ -1,6 +1,6 @@
-import type { StandardSchema } from '../../../src/entries/core.js';
-import { defineService, implement, method, type, type Handlers } from '../../../src/entries/rpc.js';
-import { Scene } from './scene.js';
+import type { StandardSchema } from '../../../src/entries/core.ts';
+import { defineService, implement, method, type, type Handlers } from '../../../src/entries/rpc.ts';
+import { Scene } from './scene.ts';
 
 /** An asynchronous schema that accepts only even numbers. */
 const even: StandardSchema<number> = {

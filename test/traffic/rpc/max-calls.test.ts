@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { defineService, implement, method, rpcServer } from '../../../src/entries/rpc.js';
-import { Scene } from './scene.js';
+import { defineService, implement, method, rpcServer } from '../../../src/entries/rpc.ts';
+import { Scene } from './scene.ts';
 
 const chat = defineService('chat', { wait: method({ timeoutMs: 60_000 }) });
 

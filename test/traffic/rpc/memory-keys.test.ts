@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import type { ServedCall } from '../../../src/traffic/rpc/call-context.js';
-import { MemoryKeys } from '../../../src/traffic/rpc/middleware/memory-keys.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import type { ServedCall } from '../../../src/traffic/rpc/call-context.ts';
+import { MemoryKeys } from '../../../src/traffic/rpc/middleware/memory-keys.ts';
 
 function open() {
   const [clock, warnOnce] = [new VirtualClock(), vi.fn()];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { QuorateError, seededRandom } from '../../../src/entries/core.js';
-import type { Policy } from '../../../src/entries/resilience.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { QuorateError, seededRandom } from '../../../src/entries/core.ts';
+import type { Policy } from '../../../src/entries/resilience.ts';
 import {
   authentication,
   callMetrics,
@@ -17,10 +17,10 @@ import {
   type CallRecord,
   type Middleware,
   type Span,
-} from '../../../src/entries/rpc.js';
-import { uncaughtDuring } from '../../replication/raft/node-cluster.js';
-import { mathScene } from './math-service.js';
-import { Scene } from './scene.js';
+} from '../../../src/entries/rpc.ts';
+import { uncaughtDuring } from '../../replication/raft/node-cluster.ts';
+import { mathScene } from './math-service.ts';
+import { Scene } from './scene.ts';
 
 const echo = defineService('echo', { say: method({ input: type<string>(), output: type<string>() }) });
 

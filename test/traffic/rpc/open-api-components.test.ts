@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Components, schemaRef } from '../../../src/traffic/rpc/http/open-api/components.js';
+import { Components, schemaRef } from '../../../src/traffic/rpc/http/open-api/components.ts';
 
 it('`openApiOf` stores three different schemas with the same name as separate components', () => {
   const components = new Components({});

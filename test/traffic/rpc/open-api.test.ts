@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineService, implement, method, RequestError, rpcServer, type } from '../../../src/entries/rpc.js';
-import { httpHandler, openApiOf, type OpenApiDocument, type OpenApiOptions } from '../../../src/entries/rpc/http.js';
-import { scene, stock } from './connect/scene.js';
+import { defineService, implement, method, RequestError, rpcServer, type } from '../../../src/entries/rpc.ts';
+import { httpHandler, openApiOf, type OpenApiDocument, type OpenApiOptions } from '../../../src/entries/rpc/http.ts';
+import { scene, stock } from './connect/scene.ts';
 
 const INFO = { title: 'Shop', version: '1.0.0' };
 const [JSON_TYPE, LINES] = ['application/json', 'application/x-ndjson'];

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { defineService, implement, limited, method, rpcClient, rpcServer } from '../../../src/entries/rpc.js';
-import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
-import { handlers, math, services } from './math-service.js';
-import { Scene } from './scene.js';
+import { defineService, implement, limited, method, rpcClient, rpcServer } from '../../../src/entries/rpc.ts';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
+import { handlers, math, services } from './math-service.ts';
+import { Scene } from './scene.ts';
 
 it.each<[string, () => unknown]>([
   ['stream is "all"', () => method({ stream: 'all' as never })],

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { RoundRobin } from '../../../src/entries/balancer.js';
-import { seededRandom } from '../../../src/entries/core.js';
-import { balancedFetch } from '../../../src/entries/http.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { RoundRobin } from '../../../src/entries/balancer.ts';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { balancedFetch } from '../../../src/entries/http.ts';
 import {
   authentication,
   defineService,
@@ -12,10 +12,10 @@ import {
   rpcServer,
   type,
   type RpcClientOptions,
-} from '../../../src/entries/rpc.js';
-import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { Scene } from './scene.js';
+} from '../../../src/entries/rpc.ts';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { Scene } from './scene.ts';
 
 const shop = defineService('shop', { get: method({ output: type<string>(), idempotent: true }) });
 const serving = (get: () => string | Promise<string>) => implement(shop, { get });

@@ -1,7 +1,7 @@
 import protobuf from 'protobufjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { memoryStore } from '../../../src/entries/coordination.js';
+import { memoryStore } from '../../../src/entries/coordination.ts';
 import {
   defineService,
   idempotencyKeys,
@@ -13,10 +13,10 @@ import {
   type RpcServer,
   type RpcServerOptions,
   type ServiceOptions,
-} from '../../../src/entries/rpc.js';
-import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
-import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.js';
-import { TRANSPORTS } from './promises/transports.js';
+} from '../../../src/entries/rpc.ts';
+import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.ts';
+import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.ts';
+import { TRANSPORTS } from './promises/transports.ts';
 
 const PARSED = { parseOutput: 'server' } as const;
 const Card = z.object({

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { markCallResult } from '../../../src/base/core/outcome.js';
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { ClosedError, httpStatusOf, QuorateError, TimeoutError } from '../../../src/entries/core.js';
-import { openRequests } from '../../../src/entries/host.js';
-import { RefusedError, Retry } from '../../../src/entries/resilience.js';
+import { markCallResult } from '../../../src/base/core/outcome.ts';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { ClosedError, httpStatusOf, QuorateError, TimeoutError } from '../../../src/entries/core.ts';
+import { openRequests } from '../../../src/entries/host.ts';
+import { RefusedError, Retry } from '../../../src/entries/resilience.ts';
 import {
   defineService,
   idempotencyKeys,
@@ -16,16 +16,16 @@ import {
   type,
   type RpcServer,
   type RpcServerOptions,
-} from '../../../src/entries/rpc.js';
-import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
-import { httpHandler } from '../../../src/entries/rpc/http.js';
-import { FinalError } from '../../../src/entries/transaction.js';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { envelope } from '../../../src/traffic/rpc/envelopes.js';
-import { errorForCaller, isCallError, markCallError } from '../../../src/traffic/rpc/errors.js';
-import { LIMITED_LINES } from '../../../src/traffic/rpc/http/lines.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { TRANSPORTS } from './promises/transports.js';
+} from '../../../src/entries/rpc.ts';
+import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.ts';
+import { httpHandler } from '../../../src/entries/rpc/http.ts';
+import { FinalError } from '../../../src/entries/transaction.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { envelope } from '../../../src/traffic/rpc/envelopes.ts';
+import { errorForCaller, isCallError, markCallError } from '../../../src/traffic/rpc/errors.ts';
+import { LIMITED_LINES } from '../../../src/traffic/rpc/http/lines.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { TRANSPORTS } from './promises/transports.ts';
 
 const shop = defineService('shop', { buy: method(), list: method({ output: type<number>(), stream: 'server' }) });
 const SECRET = 'db.internal:5432';

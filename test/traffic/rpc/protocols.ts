@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { fetchListener } from '../../../src/entries/http/node.js';
-import { jsonCodec, rpcClient, type RpcServer, type ServiceClient } from '../../../src/entries/rpc.js';
-import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
-import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
-import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { serviceClient } from '../../../src/traffic/rpc/service-client.js';
-import { envelope } from '../../../src/traffic/rpc/envelopes.js';
-import { echo, refusalOf, streamOf } from './connect/scene.js';
+import { fetchListener } from '../../../src/entries/http/node.ts';
+import { jsonCodec, rpcClient, type RpcServer, type ServiceClient } from '../../../src/entries/rpc.ts';
+import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.ts';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { serviceClient } from '../../../src/traffic/rpc/service-client.ts';
+import { envelope } from '../../../src/traffic/rpc/envelopes.ts';
+import { echo, refusalOf, streamOf } from './connect/scene.ts';
 
 export interface Limits {
   readonly maxCalls?: number;

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import type { Attempt } from '../../../src/traffic/rpc/attempts.js';
-import { QueueRetries } from '../../../src/traffic/rpc/queue-retries.js';
+import { QuorateError } from '../../../src/base/core/errors.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import type { Attempt } from '../../../src/traffic/rpc/attempts.ts';
+import { QueueRetries } from '../../../src/traffic/rpc/queue-retries.ts';
 
 it('calls refused as `overloaded` retry one at a time, and reject with that error if they time out while waiting', async () => {
   const [clock, refusal] = [new VirtualClock(), new QuorateError('overloaded', 'full')];

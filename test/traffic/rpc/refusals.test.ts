@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import * as rpc from '../../../src/entries/rpc.js';
-import { httpHandler } from '../../../src/entries/rpc/http.js';
-import { Endpoint } from '../../../src/traffic/rpc/endpoint.js';
-import { envelope } from '../../../src/traffic/rpc/envelopes.js';
-import { dial, send, serve } from './grpc/scene.js';
-import { services } from './math-service.js';
-import { Scene } from './scene.js';
+import * as rpc from '../../../src/entries/rpc.ts';
+import { httpHandler } from '../../../src/entries/rpc/http.ts';
+import { Endpoint } from '../../../src/traffic/rpc/endpoint.ts';
+import { envelope } from '../../../src/traffic/rpc/envelopes.ts';
+import { dial, send, serve } from './grpc/scene.ts';
+import { services } from './math-service.ts';
+import { Scene } from './scene.ts';
 
 /** Opens a server. Returns a function that sends a string as JSON to a method of `math`. */
 type Protocol = (options: rpc.RpcServerOptions) => Promise<(method: string, text: string) => Promise<unknown>>;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { RoundRobin, type Lease } from '../../../src/entries/balancer.js';
-import { ConnectionLimits, Layer, OutlierEjection, RetryBudget } from '../../../src/entries/balancer/layers.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { RoundRobin, type Lease } from '../../../src/entries/balancer.ts';
+import { ConnectionLimits, Layer, OutlierEjection, RetryBudget } from '../../../src/entries/balancer/layers.ts';
 import {
   defineService,
   implement,
@@ -9,8 +9,8 @@ import {
   RequestError,
   type,
   type RpcClientOptions,
-} from '../../../src/entries/rpc.js';
-import { Scene } from './scene.js';
+} from '../../../src/entries/rpc.ts';
+import { Scene } from './scene.ts';
 
 const names = defineService('names', {
   who: method({ output: type<string>() }),

@@ -1,5 +1,5 @@
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import type { Transport } from '../../../src/entries/core.js';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import type { Transport } from '../../../src/entries/core.ts';
 import {
   rpcClient,
   rpcServer,
@@ -8,9 +8,9 @@ import {
   type RpcClientOptions,
   type RpcServer,
   type RpcServerOptions,
-} from '../../../src/entries/rpc.js';
-import { MemoryNetwork, type MemoryNetworkOptions } from '../../../src/entries/transport/memory.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+} from '../../../src/entries/rpc.ts';
+import { MemoryNetwork, type MemoryNetworkOptions } from '../../../src/entries/transport/memory.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 /** Servers and clients on a network with a latency of 1 ms and virtual time. */
 export class Scene extends VirtualTime {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { mathScene } from './math-service.js';
+import { mathScene } from './math-service.ts';
 
 describe('an asynchronous schema', () => {
   it('rejects invalid input with the outcome `failed`, and invalid output with `unknown`', async () => {

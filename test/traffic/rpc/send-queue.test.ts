@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { defineService, implement, method, type } from '../../../src/entries/rpc.js';
-import { Scene } from './scene.js';
+import { defineService, implement, method, type } from '../../../src/entries/rpc.ts';
+import { Scene } from './scene.ts';
 
 const counter = defineService('counter', {
   next: method({ output: type<{ count: number }>() }),

@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
 import { answerMetadata, implement, jsonCodec, rpcServer } from 'quorate/rpc';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { Endpoint } from '../../../src/traffic/rpc/endpoint.js';
-import { parseCall } from '../../../src/traffic/rpc/wire.js';
-import { handlers, math, services } from './math-service.js';
-import { Scene } from './scene.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { Endpoint } from '../../../src/traffic/rpc/endpoint.ts';
+import { parseCall } from '../../../src/traffic/rpc/wire.ts';
+import { handlers, math, services } from './math-service.ts';
+import { Scene } from './scene.ts';
 
 function setUp(echo: typeof handlers.echo) {
   const { clock } = new Scene();

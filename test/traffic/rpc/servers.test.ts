@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { RoundRobin } from '../../../src/entries/balancer.js';
-import { ConnectionLimits, RetryBudget } from '../../../src/entries/balancer/layers.js';
-import type { Clock } from '../../../src/entries/core.js';
-import { RequestError } from '../../../src/entries/host.js';
-import { defineService, implement, method, rpcServer, type, type CallContext } from '../../../src/entries/rpc.js';
-import { RpcServerList, type RpcServers } from '../../../src/traffic/rpc/servers.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { math } from './math-service.js';
-import { Scene } from './scene.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { RoundRobin } from '../../../src/entries/balancer.ts';
+import { ConnectionLimits, RetryBudget } from '../../../src/entries/balancer/layers.ts';
+import type { Clock } from '../../../src/entries/core.ts';
+import { RequestError } from '../../../src/entries/host.ts';
+import { defineService, implement, method, rpcServer, type, type CallContext } from '../../../src/entries/rpc.ts';
+import { RpcServerList, type RpcServers } from '../../../src/traffic/rpc/servers.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { math } from './math-service.ts';
+import { Scene } from './scene.ts';
 
 const names = defineService('names', {
   who: method({ output: type<string>() }),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { defineService, method, type, type CallOptions } from 'quorate/rpc';
-import type { OutgoingCall } from '../../../src/traffic/rpc/outgoing-call.js';
-import { serviceClient } from '../../../src/traffic/rpc/service-client.js';
+import type { OutgoingCall } from '../../../src/traffic/rpc/outgoing-call.ts';
+import { serviceClient } from '../../../src/traffic/rpc/service-client.ts';
 
 const numbers = { input: type<number>(), output: type<number>() };
 const service = defineService('s', {

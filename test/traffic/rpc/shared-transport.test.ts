@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { rpcClient, rpcServer } from '../../../src/entries/rpc.js';
-import { math, services } from './math-service.js';
-import { Scene } from './scene.js';
+import { rpcClient, rpcServer } from '../../../src/entries/rpc.ts';
+import { math, services } from './math-service.ts';
+import { Scene } from './scene.ts';
 
 describe('a transport', () => {
   it('accepts one RPC server at a time, and refuses a closed server', async () => {

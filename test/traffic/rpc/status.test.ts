@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { codePoint } from '../../support/code-point.js';
-import { ERRORS } from '../../../src/base/core/error-table.js';
-import { isDefiniteRefusal, withUnknownOutcome } from '../../../src/base/core/outcome.js';
-import { RequestError } from '../../../src/entries/rpc.js';
-import { envelope, EnvelopeReader } from '../../../src/traffic/rpc/envelopes.js';
-import * as fields from '../../../src/traffic/rpc/grpc/fields.js';
-import { metadataOf, withMetadata } from '../../../src/traffic/rpc/header-metadata.js';
-import { errorOfStatus, STATUSES, statusOf } from '../../../src/traffic/rpc/status.js';
+import { codePoint } from '../../support/code-point.ts';
+import { ERRORS } from '../../../src/base/core/error-table.ts';
+import { isDefiniteRefusal, withUnknownOutcome } from '../../../src/base/core/outcome.ts';
+import { RequestError } from '../../../src/entries/rpc.ts';
+import { envelope, EnvelopeReader } from '../../../src/traffic/rpc/envelopes.ts';
+import * as fields from '../../../src/traffic/rpc/grpc/fields.ts';
+import { metadataOf, withMetadata } from '../../../src/traffic/rpc/header-metadata.ts';
+import { errorOfStatus, STATUSES, statusOf } from '../../../src/traffic/rpc/status.ts';
 
 const trailersOf = (error: RequestError) => fields.statusFields(statusOf(error, 's/m', fields.MAX_DETAIL_BYTES));
 const roundTrip = (error: RequestError, path = 's/m') => errorOfStatus(fields.parseStatus(trailersOf(error))!, path);

@@ -1,16 +1,16 @@
 import { describe, expect, it, vi } from 'vitest';
-import { messagePackCodec } from '../../../src/base/codec/messagepack.js';
-import { QuorateError } from '../../../src/base/core/errors.js';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { RequestError } from '../../../src/io/requests/request.js';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import type { ServedCall } from '../../../src/traffic/rpc/call-context.js';
+import { messagePackCodec } from '../../../src/base/codec/messagepack.ts';
+import { QuorateError } from '../../../src/base/core/errors.ts';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { RequestError } from '../../../src/io/requests/request.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import type { ServedCall } from '../../../src/traffic/rpc/call-context.ts';
 import {
   keyReused,
   resultNotKept,
   StoredKeys,
   type IdempotencyStore,
-} from '../../../src/traffic/rpc/middleware/stored-keys.js';
+} from '../../../src/traffic/rpc/middleware/stored-keys.ts';
 
 const TTL_MS = 60_000;
 const RECORDS = 'idempotency/keys/';

@@ -1,9 +1,9 @@
 import protobuf from 'protobufjs';
 import { describe, expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.js';
-import { memoryStore } from '../../../src/entries/coordination.js';
-import { seededRandom } from '../../../src/entries/core.js';
-import { RequestError } from '../../../src/entries/host.js';
+import { sleep } from '../../../src/base/waiting/index.ts';
+import { memoryStore } from '../../../src/entries/coordination.ts';
+import { seededRandom } from '../../../src/entries/core.ts';
+import { RequestError } from '../../../src/entries/host.ts';
 import {
   authentication,
   defineService,
@@ -15,11 +15,11 @@ import {
   type,
   type CallContext,
   type RpcServer,
-} from '../../../src/entries/rpc.js';
-import { RateLimiter } from '../../../src/entries/resilience.js';
-import { replay, storedOutput } from '../../../src/traffic/rpc/middleware/stored-response.js';
-import { budget } from '../../support/budget.js';
-import { Scene } from './scene.js';
+} from '../../../src/entries/rpc.ts';
+import { RateLimiter } from '../../../src/entries/resilience.ts';
+import { replay, storedOutput } from '../../../src/traffic/rpc/middleware/stored-response.ts';
+import { budget } from '../../support/budget.ts';
+import { Scene } from './scene.ts';
 
 const bank = defineService('bank', { pay: method({ input: type<number>(), output: type<unknown>() }) });
 const users = authentication(({ metadata }) => JSON.parse(metadata['authorization']!) as { sub: string });

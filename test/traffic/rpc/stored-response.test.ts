@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { NotEncodableError } from '../../../src/base/codec/encode-error.js';
-import { messagePackCodec } from '../../../src/base/codec/messagepack.js';
-import { RequestError } from '../../../src/io/requests/request.js';
+import { NotEncodableError } from '../../../src/base/codec/encode-error.ts';
+import { messagePackCodec } from '../../../src/base/codec/messagepack.ts';
+import { RequestError } from '../../../src/io/requests/request.ts';
 import {
   replay,
   storedError,
   storedOutput,
   type StoredResponse,
-} from '../../../src/traffic/rpc/middleware/stored-response.js';
+} from '../../../src/traffic/rpc/middleware/stored-response.ts';
 
 const codec = messagePackCodec();
 const reload = (response: StoredResponse) => replay(codec.decode(codec.encode(response)) as StoredResponse);

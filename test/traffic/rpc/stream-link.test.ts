@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from 'quorate/codec';
 import { VirtualClock } from 'quorate/testing';
-import type { Channel } from '../../../src/base/core/transport.js';
-import { StreamLink, WINDOW } from '../../../src/traffic/rpc/streams/link.js';
-import { Streams } from '../../../src/traffic/rpc/streams/streams.js';
-import { Scene } from './scene.js';
+import type { Channel } from '../../../src/base/core/transport.ts';
+import { StreamLink, WINDOW } from '../../../src/traffic/rpc/streams/link.ts';
+import { Streams } from '../../../src/traffic/rpc/streams/streams.ts';
+import { Scene } from './scene.ts';
 
 function setUp() {
   const clock = new VirtualClock();

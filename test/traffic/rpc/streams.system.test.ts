@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { messagePackCodec } from '../../../src/entries/codec.js';
-import { RequestError } from '../../../src/entries/host.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { messagePackCodec } from '../../../src/entries/codec.ts';
+import { RequestError } from '../../../src/entries/host.ts';
 import {
   callMetrics,
   defineService,
@@ -10,9 +10,9 @@ import {
   type,
   type CallContext,
   type Handlers,
-} from '../../../src/entries/rpc.js';
-import { toArray } from '../../support/to-array.js';
-import { Scene } from './scene.js';
+} from '../../../src/entries/rpc.ts';
+import { toArray } from '../../support/to-array.ts';
+import { Scene } from './scene.ts';
 
 const numbers = defineService('numbers', {
   count: method({ input: type<number>(), output: type<number>(), stream: 'server' }),
@@ -212,7 +212,7 @@ describe('a peer that violates the stream protocol', () => {
     };
     const { time } = await scene({ sum });
     const transport = time.transport('stranger');
-    const { openRequests } = await import('../../../src/entries/host.js');
+    const { openRequests } = await import('../../../src/entries/host.ts');
     const requests = openRequests(transport.channel('rpc'), { clock: time.clock });
     await time.clock.run(0);
     const body = ['numbers/sum', null, 5000, { id: 1, window: 1000 }];

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { defineService, method } from '../../../src/entries/rpc.js';
-import { math, mathScene } from './math-service.js';
-import { Scene } from './scene.js';
+import { defineService, method } from '../../../src/entries/rpc.ts';
+import { math, mathScene } from './math-service.ts';
+import { Scene } from './scene.ts';
 
 describe('a streaming call', () => {
   it('is refused if its input is not iterable', async () => {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { propagateMetadata, type Metadata } from '../../../src/traffic/rpc/metadata.js';
+import { propagateMetadata, type Metadata } from '../../../src/traffic/rpc/metadata.ts';
 import {
   formatTraceparent,
   parseTraceparent,
   randomId,
   extractParent,
-} from '../../../src/traffic/rpc/trace-context.js';
-import { tracing } from '../../../src/traffic/rpc/middleware/tracing.js';
+} from '../../../src/traffic/rpc/trace-context.ts';
+import { tracing } from '../../../src/traffic/rpc/middleware/tracing.ts';
 
 const ids = `${'0af7651916cd43dd8448eb211c80319c'}-${'b7ad6b7169203331'}`;
 

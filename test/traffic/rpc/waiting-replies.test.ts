@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { Budget } from '../../../src/traffic/rpc/budget.js';
-import { WaitingReplies } from '../../../src/traffic/rpc/waiting-replies.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { Budget } from '../../../src/traffic/rpc/budget.ts';
+import { WaitingReplies } from '../../../src/traffic/rpc/waiting-replies.ts';
 
 function open() {
   const clock = new VirtualClock();

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { defineService, implement, jsonCodec, method, rpcClient, rpcServer, type } from 'quorate/rpc';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { catchWarnings } from '../../support/warnings.js';
+import { catchWarnings } from '../../support/warnings.ts';
 
 const values = { input: type<unknown>(), output: type<unknown>() };
 const service = defineService('s', { one: method(values), many: method({ ...values, stream: 'server' }) });

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.js';
-import { callSpans } from '../../../src/entries/metrics.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { callSpans } from '../../../src/entries/metrics.ts';
 import {
   callMetrics,
   defineService,
@@ -17,11 +17,11 @@ import {
   type Middleware,
   type RpcServerOptions,
   type Span,
-} from '../../../src/entries/rpc.js';
-import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
-import { FakeOpenTelemetry } from '../../tools/metrics/fake-opentelemetry.js';
-import { catchWarnings } from '../../support/warnings.js';
-import { Scene } from './scene.js';
+} from '../../../src/entries/rpc.ts';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
+import { FakeOpenTelemetry } from '../../tools/metrics/fake-opentelemetry.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { Scene } from './scene.ts';
 
 const shop = defineService('shop', {
   get: method({ output: type<unknown>() }),

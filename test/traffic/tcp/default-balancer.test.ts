@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { CLOSED_BY_SERVER, DefaultTcpBalancer } from '../../../src/traffic/tcp/node/default-balancer.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
+import { CLOSED_BY_SERVER, DefaultTcpBalancer } from '../../../src/traffic/tcp/node/default-balancer.ts';
 
 /** `b` has weight 2 and holds 100 connections, and `c` is unavailable. One connection to `a` ends after `ms`. */
 function afterConnection(ms = 0, result = CLOSED_BY_SERVER) {

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { ConnectionLimits } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
-import { dial, sendByte, readToEnd, refusingAddress, tunnel } from './loopback.js';
+import { dial, sendByte, readToEnd, refusingAddress, tunnel } from './loopback.ts';
 
 /** A proxy whose only server is full. */
 async function full() {

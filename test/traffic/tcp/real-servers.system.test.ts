@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 import { createConnection } from 'mysql2/promise';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { findProgram, isInstalled } from '../../support/servers/installed.js';
-import { startMariadb } from '../../support/servers/mariadb.js';
-import { startMosquitto } from '../../support/servers/mosquitto.js';
-import { startNginxStream } from '../../support/servers/nginx.js';
-import type { EngineServer } from '../../support/servers/server.js';
-import { hasIpv6 } from '../../io/transport/ipv6.js';
-import { dial, startProxy, readToEnd, refusingAddress } from './loopback.js';
+import { findProgram, isInstalled } from '../../support/servers/installed.ts';
+import { startMariadb } from '../../support/servers/mariadb.ts';
+import { startMosquitto } from '../../support/servers/mosquitto.ts';
+import { startNginxStream } from '../../support/servers/nginx.ts';
+import type { EngineServer } from '../../support/servers/server.ts';
+import { hasIpv6 } from '../../io/transport/ipv6.ts';
+import { dial, startProxy, readToEnd, refusingAddress } from './loopback.ts';
 
 const run = promisify(execFile);
 

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import { expect, it, vi } from 'vitest';
-import { plainIp, prepare, reset } from '../../../src/traffic/tcp/node/sockets.js';
-import { dial, startListener } from './loopback.js';
+import { plainIp, prepare, reset } from '../../../src/traffic/tcp/node/sockets.ts';
+import { dial, startListener } from './loopback.ts';
 
 it('`reset` resets an ended socket that still has unsent data', async () => {
   const { port, next } = await startListener();

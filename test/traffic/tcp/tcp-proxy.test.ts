@@ -7,9 +7,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { NginxIpHash, parseProxyHeader, RoundRobin } from 'quorate/balancer';
 import { ConnectionLimits } from 'quorate/balancer/layers';
 import type { TcpProxyOptions } from 'quorate/balancer/node';
-import { deferred } from '../../../src/base/waiting/index.js';
-import { hasIpv6 } from '../../io/transport/ipv6.js';
-import { dial, startListener, sendByte, startProxy, readToEnd, refusingAddress, tunnel } from './loopback.js';
+import { deferred } from '../../../src/base/waiting/index.ts';
+import { hasIpv6 } from '../../io/transport/ipv6.ts';
+import { dial, startListener, sendByte, startProxy, readToEnd, refusingAddress, tunnel } from './loopback.ts';
 
 const RESET = 'ECONNRESET';
 const SIGNATURE = '\r\n\r\n\0\r\nQUIT\n';

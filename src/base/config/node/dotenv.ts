@@ -1,5 +1,5 @@
 /** A parser for `.env` files. */
-import { LineError } from './lines.js';
+import { LineError } from './lines.ts';
 
 /** Matches `NAME=`, with an optional `export`. */
 const NAME = /^[^\S\n]*(?:export[^\S\n]+)?([\w.-]+)[^\S\n]*=[^\S\n]*/;

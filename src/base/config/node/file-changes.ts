@@ -1,6 +1,6 @@
-import { reasonOf } from '../../core/reason.js';
-import { systemClock } from '../../core/system.js';
-import { sleepInBackground } from '../../waiting/index.js';
+import { reasonOf } from '../../core/reason.ts';
+import { systemClock } from '../../core/system.ts';
+import { sleepInBackground } from '../../waiting/index.ts';
 
 /** The shortest interval between two looks at a file whose folder is busy, in milliseconds. */
 const CHECK_MS = 50;

@@ -6,20 +6,20 @@ import { watch as watchFolder, type FSWatcher } from 'node:fs';
 import { lstat, opendir, readlink, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join, parse, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { InvalidOptionError, isQuorateError } from '../../core/errors.js';
-import { checkBoolean, checkOptionKeys } from '../../core/options.js';
-import { reasonOf } from '../../core/reason.js';
-import { ConfigError } from '../config-error.js';
-import type { ConfigLayer, ConfigSource, ConfigSourceListener } from '../source.js';
-import { groupByName } from '../tree.js';
-import { ambiguityWarning, parseDotenv, templateOf } from './dotenv.js';
-import { FileChanges } from './file-changes.js';
-import { parseJson } from './json.js';
-import { withLikelyCause, LineError, type ParsedFile } from './lines.js';
-import { readTextFile } from './text-file.js';
-import { parseToml } from './toml.js';
-import { checkVariables, variablesToSettings, type VariablesOptions } from './variables.js';
-import { parseYaml } from './yaml.js';
+import { InvalidOptionError, isQuorateError } from '../../core/errors.ts';
+import { checkBoolean, checkOptionKeys } from '../../core/options.ts';
+import { reasonOf } from '../../core/reason.ts';
+import { ConfigError } from '../config-error.ts';
+import type { ConfigLayer, ConfigSource, ConfigSourceListener } from '../source.ts';
+import { groupByName } from '../tree.ts';
+import { ambiguityWarning, parseDotenv, templateOf } from './dotenv.ts';
+import { FileChanges } from './file-changes.ts';
+import { parseJson } from './json.ts';
+import { withLikelyCause, LineError, type ParsedFile } from './lines.ts';
+import { readTextFile } from './text-file.ts';
+import { parseToml } from './toml.ts';
+import { checkVariables, variablesToSettings, type VariablesOptions } from './variables.ts';
+import { parseYaml } from './yaml.ts';
 
 /**
  * The maximum size of a settings file: 1 MiB, the limit of a Kubernetes ConfigMap. A larger file is unlikely to hold

@@ -1,6 +1,6 @@
-import { checkList } from '../../core/options.js';
-import type { ConfigSource, ConfigValues } from '../source.js';
-import { merge, valueAt } from '../tree.js';
+import { checkList } from '../../core/options.ts';
+import type { ConfigSource, ConfigValues } from '../source.ts';
+import { merge, valueAt } from '../tree.ts';
 
 /** A flag: `--port`, `--port=8080`, `--database.host`. */
 const FLAG = /^--(?!-)([^=]+)(?:=([^]*))?$/;

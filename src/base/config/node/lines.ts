@@ -1,5 +1,5 @@
 /** Line numbers and syntax errors, shared by the parsers of settings files. */
-import { pathKey, type Path } from '../tree.js';
+import { pathKey, type Path } from '../tree.ts';
 
 /** A syntax error in a settings file. The message never quotes the file, which may contain secrets. */
 export class LineError extends Error {

@@ -1,6 +1,6 @@
 import type * as Toml from 'smol-toml';
 import type * as Yaml from 'yaml';
-import { exportsOf, missingPackageError, outdatedVersionError } from '../../core/optional-package.js';
+import { exportsOf, missingPackageError, outdatedVersionError } from '../../core/optional-package.ts';
 
 export type { Node as YamlNode, Pair as YamlPair } from 'yaml';
 

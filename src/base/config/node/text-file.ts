@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
-import { isQuorateError, MalformedError, QuorateError } from '../../core/errors.js';
-import { readText } from '../../core/text.js';
+import { isQuorateError, MalformedError, QuorateError } from '../../core/errors.ts';
+import { readText } from '../../core/text.ts';
 
 /**
  * Reads a file that a person wrote, in any form that `readText` accepts: settings, keys, secrets, plans. Also reads

@@ -1,8 +1,8 @@
 /** Parses TOML settings files with `smol-toml`, and finds the line number of each setting. */
-import { tryOrUndefined } from '../../core/callback-results.js';
-import { isGroup, type Path } from '../tree.js';
-import { LineError, LineIndex, type ParsedFile } from './lines.js';
-import { loadToml } from './load.js';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import { isGroup, type Path } from '../tree.ts';
+import { LineError, LineIndex, type ParsedFile } from './lines.ts';
+import { loadToml } from './load.ts';
 
 type Parse = (text: string) => unknown;
 

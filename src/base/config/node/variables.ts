@@ -2,11 +2,11 @@
  * Converts environment variables to settings, for the `environment()` source and for `.env` files. In error messages,
  * the location (`place`) of such a setting is the name of its variable.
  */
-import { InvalidOptionError } from '../../core/errors.js';
-import { checkOptionKeys, checkOptions, checkRecord } from '../../core/options.js';
-import { ConfigError, type ConfigProblem } from '../config-error.js';
-import type { ConfigSource, ConfigValues } from '../source.js';
-import { isGroup, pathKey, type Path } from '../tree.js';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkOptionKeys, checkOptions, checkRecord } from '../../core/options.ts';
+import { ConfigError, type ConfigProblem } from '../config-error.ts';
+import type { ConfigSource, ConfigValues } from '../source.ts';
+import { isGroup, pathKey, type Path } from '../tree.ts';
 
 /** Which variables are settings. */
 export interface VariablesOptions {

@@ -1,7 +1,7 @@
 /** Parses YAML settings files with the `yaml` package, and records the line number of each setting. */
-import type { Path } from '../tree.js';
-import { checkNumberLiteral, LineError, LineIndex, NO_BREAK_SPACE, type ParsedFile } from './lines.js';
-import { loadYaml, type YamlNode, type YamlPair } from './load.js';
+import type { Path } from '../tree.ts';
+import { checkNumberLiteral, LineError, LineIndex, NO_BREAK_SPACE, type ParsedFile } from './lines.ts';
+import { loadYaml, type YamlNode, type YamlPair } from './load.ts';
 
 const NOT_A_SETTING_MESSAGE = 'a line is not a setting such as port: 80; there must be a space after the colon';
 /** Our own messages for the parser's error codes. The parser's messages may quote the file, and so leak secrets. */

@@ -1,7 +1,7 @@
 /** Guards against outdated shard maps. The epoch is the version number of a map, and grows with each change. */
-import { MalformedError, QuorateError } from '../../core/errors.js';
-import { checkNumber } from '../../core/options.js';
-import { checkMap, type ShardMap } from './shard-map.js';
+import { MalformedError, QuorateError } from '../../core/errors.ts';
+import { checkNumber } from '../../core/options.ts';
+import { checkMap, type ShardMap } from './shard-map.ts';
 
 /**
  * The epoch of a request differs from the epoch of this node. With code `stale-epoch`, the sender must fetch the newer

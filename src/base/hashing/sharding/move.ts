@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../core/errors.js';
-import { checkList } from '../../core/options.js';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkList } from '../../core/options.ts';
 
 /**
  * A move of one replica of a shard between nodes. `from` is null for a new replica, and `to` is null for a removed one.

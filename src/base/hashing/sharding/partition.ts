@@ -1,8 +1,8 @@
 /** The two ways in which a shard map divides keys among shards: by hash and by key range. */
-import { countWhile } from '../../collections/search.js';
-import { compareBytes } from '../../core/bytes.js';
-import { InvalidOptionError } from '../../core/errors.js';
-import { bytesOf, hashKey32, type KeyLike } from '../key.js';
+import { countWhile } from '../../collections/search.ts';
+import { compareBytes } from '../../core/bytes.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { bytesOf, hashKey32, type KeyLike } from '../key.ts';
 
 /** A range of keys from `start` (inclusive) to `end` (exclusive). If `end` is null, the range has no upper bound. */
 export interface KeyRange {

@@ -1,6 +1,6 @@
-import { groupBy } from '../../collections/grouped.js';
-import { FlowNetwork } from './flow.js';
-import type { Shard } from './shard-map.js';
+import { groupBy } from '../../collections/grouped.ts';
+import { FlowNetwork } from './flow.ts';
+import type { Shard } from './shard-map.ts';
 
 /**
  * Chooses a primary for each shard, and returns each shard's planned nodes with the primary first. With r replicas per

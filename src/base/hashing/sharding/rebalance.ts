@@ -3,18 +3,18 @@
  * weights and zones, then finds the placement with the fewest copies as a minimum-cost flow. In the flow network,
  * vertex 0 is the source and vertex 1 the sink.
  */
-import { groupBy } from '../../collections/grouped.js';
-import { greatestCommonDivisor, sum } from '../../core/arithmetic.js';
-import { InvalidOptionError } from '../../core/errors.js';
-import { checkBoolean, checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../../core/options.js';
-import { warnOnce } from '../../core/report.js';
-import { checkNodes, type NodesLike } from '../consistent-hash.js';
-import { derive32 } from '../mix.js';
-import { FlowNetwork } from './flow.js';
-import { movesBetween, orderedMovesBetween, type Move } from './move.js';
-import { withEvenPrimaries } from './primaries.js';
-import { MAX_REPLICAS } from './shard-map-json.js';
-import { checkMap, type ShardMap } from './shard-map.js';
+import { groupBy } from '../../collections/grouped.ts';
+import { greatestCommonDivisor, sum } from '../../core/arithmetic.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkBoolean, checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../../core/options.ts';
+import { warnOnce } from '../../core/report.ts';
+import { checkNodes, type NodesLike } from '../consistent-hash.ts';
+import { derive32 } from '../mix.ts';
+import { FlowNetwork } from './flow.ts';
+import { movesBetween, orderedMovesBetween, type Move } from './move.ts';
+import { withEvenPrimaries } from './primaries.ts';
+import { MAX_REPLICAS } from './shard-map-json.ts';
+import { checkMap, type ShardMap } from './shard-map.ts';
 
 /** The maximum number of shard-node pairs to consider. Each takes about 70 bytes during planning. */
 const MAX_PAIRS = 2 ** 22;

@@ -1,10 +1,10 @@
-import { groupBy } from '../../collections/grouped.js';
-import { sum } from '../../core/arithmetic.js';
-import { InvalidOptionError } from '../../core/errors.js';
-import { checkList, checkNumber, checkOptionKeysLite } from '../../core/options.js';
-import { reorder, type Move } from './move.js';
-import { MAX_REPLICAS } from './shard-map-json.js';
-import { checkMap, type ShardMap } from './shard-map.js';
+import { groupBy } from '../../collections/grouped.ts';
+import { sum } from '../../core/arithmetic.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkList, checkNumber, checkOptionKeysLite } from '../../core/options.ts';
+import { reorder, type Move } from './move.ts';
+import { MAX_REPLICAS } from './shard-map-json.ts';
+import { checkMap, type ShardMap } from './shard-map.ts';
 
 /** Options of {@link Rebalancer}. */
 export interface RebalancerOptions {

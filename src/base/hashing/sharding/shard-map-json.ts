@@ -2,8 +2,8 @@
  * Converts a shard map to JSON and back. A map's `epoch` is its version number, and `by` says whether keys are divided
  * by hash or by range.
  */
-import { MalformedError } from '../../core/errors.js';
-import { compareKeys, HashPartition, isSplitKey, MAX_SHARDS, RangePartition, type Partition } from './partition.js';
+import { MalformedError } from '../../core/errors.ts';
+import { compareKeys, HashPartition, isSplitKey, MAX_SHARDS, RangePartition, type Partition } from './partition.ts';
 
 /** A {@link ShardMap} as plain data. Shards name their nodes by the index in `nodes`. */
 export type ShardMapJson = HashShardMapJson | RangeShardMapJson;

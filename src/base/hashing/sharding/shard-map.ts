@@ -1,8 +1,8 @@
-import { isInstance, sharedSymbol } from '../../core/copies.js';
-import { InvalidOptionError } from '../../core/errors.js';
-import { checkFunction, checkList, checkNumber, checkOptionKeysLite } from '../../core/options.js';
-import type { KeyLike } from '../key.js';
-import { applyMove, type Move } from './move.js';
+import { isInstance, sharedSymbol } from '../../core/copies.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkFunction, checkList, checkNumber, checkOptionKeysLite } from '../../core/options.ts';
+import type { KeyLike } from '../key.ts';
+import { applyMove, type Move } from './move.ts';
 import {
   checkSplitKey,
   compareKeys,
@@ -11,7 +11,7 @@ import {
   RangePartition,
   type KeyRange,
   type Partition,
-} from './partition.js';
+} from './partition.ts';
 import {
   formatShardMap,
   isNodeName,
@@ -19,7 +19,7 @@ import {
   MAX_REPLICAS,
   parseShardMap,
   type ShardMapJson,
-} from './shard-map-json.js';
+} from './shard-map-json.ts';
 
 /** A subset of all keys, and the nodes that hold those keys. */
 export interface Shard {

@@ -3,11 +3,11 @@
  * system, without enumerating all 2^n of them. Failure probability and resilience are computed this way. A part of a
  * system is a member or a nested system.
  */
-import { QuorateError } from '../../core/errors.js';
-import type { NodeId } from '../../core/node-id.js';
-import { PartialEvaluator, type PartialState } from '../partial-evaluator.js';
-import { isSystem, type Part, type QuorumSystem } from '../system.js';
-import { hasDisjointParts } from './failures.js';
+import { QuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { PartialEvaluator, type PartialState } from '../partial-evaluator.ts';
+import { isSystem, type Part, type QuorumSystem } from '../system.ts';
+import { hasDisjointParts } from './failures.ts';
 
 /** The maximum number of distinct states in one step of the dynamic program. */
 const MAX_STATES = 50_000;

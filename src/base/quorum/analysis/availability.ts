@@ -3,13 +3,13 @@
  * combinations of members being up or down. The `none` field of its result covers the combinations that leave no
  * quorum.
  */
-import type { NodeId } from '../../core/node-id.js';
-import { checkNumber, checkRecord } from '../../core/options.js';
-import { isPair, type ReadWriteSystem } from '../pairs.js';
-import { joint } from '../systems.js';
-import { isSystem, type QuorumSystem } from '../system.js';
-import { measureSets } from './assignments.js';
-import { failuresToLoseQuorum, hasDisjointParts } from './failures.js';
+import type { NodeId } from '../../core/node-id.ts';
+import { checkNumber, checkRecord } from '../../core/options.ts';
+import { isPair, type ReadWriteSystem } from '../pairs.ts';
+import { joint } from '../systems.ts';
+import { isSystem, type QuorumSystem } from '../system.ts';
+import { measureSets } from './assignments.ts';
+import { failuresToLoseQuorum, hasDisjointParts } from './failures.ts';
 
 /**
  * How many members can fail, in the worst case, while a quorum remains. For a read/write pair, it is the lower of the

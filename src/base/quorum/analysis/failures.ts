@@ -3,7 +3,7 @@
  * a member or a nested system. Its `program` is that tree flattened into numbers, children before their parent. Each
  * system there has a four-number header, followed by its parts and their optional weights.
  */
-import { isSystem, type QuorumSystem } from '../system.js';
+import { isSystem, type QuorumSystem } from '../system.ts';
 
 /** Whether each member appears only once in the system, so that all parts are disjoint. */
 export function hasDisjointParts(system: QuorumSystem): boolean {

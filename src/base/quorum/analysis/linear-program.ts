@@ -3,8 +3,8 @@
  * errors. A column is a variable, and a row is a constraint. In the solver's model, constraints are keyed by their
  * index, and the key -1 is the objective.
  */
-import { QuorateError } from '../../core/errors.js';
-import { loadYalps, type Yalps } from './load-yalps.js';
+import { QuorateError } from '../../core/errors.ts';
+import { loadYalps, type Yalps } from './load-yalps.ts';
 
 /**
  * The magnitudes below which the solver treats a number as zero. They are tried in turn until a result is verified. If

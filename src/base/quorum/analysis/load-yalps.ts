@@ -1,5 +1,5 @@
 import type { solve } from 'yalps';
-import { exportsOf, missingPackageError } from '../../core/optional-package.js';
+import { exportsOf, missingPackageError } from '../../core/optional-package.ts';
 
 /** The subset of `yalps` that this library uses. */
 export interface Yalps {

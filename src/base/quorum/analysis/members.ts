@@ -1,8 +1,8 @@
 /** The performance figures of quorum members (capacity and latency), and the latency of a quorum. */
-import type { NodeId } from '../../core/node-id.js';
-import { checkList, checkNumber } from '../../core/options.js';
-import { reached } from '../reached.js';
-import type { QuorumSystem } from '../system.js';
+import type { NodeId } from '../../core/node-id.ts';
+import { checkList, checkNumber } from '../../core/options.ts';
+import { reached } from '../reached.ts';
+import type { QuorumSystem } from '../system.ts';
 
 /** The capacity and latency of a member, if known. */
 export interface MemberFigures {

@@ -3,13 +3,13 @@
  * nested system. To test a set, its members get the value 1, and `hasReached` checks that those members form a quorum.
  * That costs about `program.length` steps, the size of the compiled system.
  */
-import type { NodeId } from '../../core/node-id.js';
-import { checkNumber, checkOptionKeys } from '../../core/options.js';
-import { minimize } from '../intersection.js';
-import { hasReached } from '../reached.js';
-import { checkSystem, isSystem, type Part, type QuorumSystem } from '../system.js';
-import { failuresToLoseQuorum, hasDisjointParts } from './failures.js';
-import { compareSets, DEFAULT_LIMIT, membersAt, tooManyQuorums, StepBudget, type Positions } from './sets.js';
+import type { NodeId } from '../../core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { minimize } from '../intersection.ts';
+import { hasReached } from '../reached.ts';
+import { checkSystem, isSystem, type Part, type QuorumSystem } from '../system.ts';
+import { failuresToLoseQuorum, hasDisjointParts } from './failures.ts';
+import { compareSets, DEFAULT_LIMIT, membersAt, tooManyQuorums, StepBudget, type Positions } from './sets.ts';
 
 /** Options of {@link minimalQuorums}. */
 export interface MinimalQuorumsOptions {

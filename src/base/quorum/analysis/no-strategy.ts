@@ -1,8 +1,8 @@
-import { QuorateError } from '../../core/errors.js';
-import { checkNumber } from '../../core/options.js';
-import type { ReadWriteSystem } from '../pairs.js';
-import type { QuorumSystem } from '../system.js';
-import { resilience } from './availability.js';
+import { QuorateError } from '../../core/errors.ts';
+import { checkNumber } from '../../core/options.ts';
+import type { ReadWriteSystem } from '../pairs.ts';
+import type { QuorumSystem } from '../system.ts';
+import { resilience } from './availability.ts';
 
 /** A measure of a strategy: the load of the busiest member, the members asked per request, or the latency. */
 export type Measure = 'load' | 'network' | 'latencyMs';

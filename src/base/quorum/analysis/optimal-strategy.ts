@@ -2,16 +2,16 @@
  * Finds the optimal strategy for a quorum system by linear programming. A strategy gives the probability with which
  * each quorum is picked for a request.
  */
-import { InvalidOptionError } from '../../core/errors.js';
-import type { NodeId } from '../../core/node-id.js';
-import { checkNumber, checkOptionKeys, checkRecord } from '../../core/options.js';
-import { isPair, type ReadWriteSystem } from '../pairs.js';
-import type { QuorumSystem } from '../system.js';
-import { minimizeCost, type Column, type Row } from './linear-program.js';
-import { checkCapacity, checkLatencyMs, quorumLatencyMs, type Capacity, type MembersFigures } from './members.js';
-import { fastResilientSets, minimalSets, resilientSets } from './minimal-quorums.js';
-import { NoStrategyError, requireResilience, type Measure } from './no-strategy.js';
-import { membersAt } from './sets.js';
+import { InvalidOptionError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { checkNumber, checkOptionKeys, checkRecord } from '../../core/options.ts';
+import { isPair, type ReadWriteSystem } from '../pairs.ts';
+import type { QuorumSystem } from '../system.ts';
+import { minimizeCost, type Column, type Row } from './linear-program.ts';
+import { checkCapacity, checkLatencyMs, quorumLatencyMs, type Capacity, type MembersFigures } from './members.ts';
+import { fastResilientSets, minimalSets, resilientSets } from './minimal-quorums.ts';
+import { NoStrategyError, requireResilience, type Measure } from './no-strategy.ts';
+import { membersAt } from './sets.ts';
 import {
   checkReadFraction,
   meanFraction,
@@ -19,7 +19,7 @@ import {
   type ReadFraction,
   type WeightedQuorums,
   type Workload,
-} from './strategy.js';
+} from './strategy.ts';
 
 /** Upper limits that a strategy must meet. */
 export interface StrategyLimits {

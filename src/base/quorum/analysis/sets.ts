@@ -1,5 +1,5 @@
-import { QuorateError } from '../../core/errors.js';
-import type { NodeId } from '../../core/node-id.js';
+import { QuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
 
 /** A set of members of a quorum system, as ascending indexes into the system's `members`. */
 export type Positions = readonly number[];

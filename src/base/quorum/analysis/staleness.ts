@@ -2,9 +2,9 @@
  * Estimates how stale reads can be if read and write quorums need not overlap (probabilistically bounded staleness,
  * Bailis et al. 2012). The WARS model is named after the four message delays: write, acknowledge, read and respond.
  */
-import { countWhile } from '../../collections/search.js';
-import { InvalidOptionError } from '../../core/errors.js';
-import { checkNumber, checkOptionKeys } from '../../core/options.js';
+import { countWhile } from '../../collections/search.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
 
 /**
  * A distribution of durations: a function that draws one sample, in milliseconds. For example, `() => 5` is always 5.

@@ -2,14 +2,14 @@
  * A strategy gives the probability with which each quorum is picked for a request. This file computes the load and
  * latency that follow from a strategy.
  */
-import { copyData } from '../../core/copy-data.js';
-import { InvalidOptionError } from '../../core/errors.js';
-import type { NodeId } from '../../core/node-id.js';
-import { checkNumber, checkOptionKeys, checkRecord } from '../../core/options.js';
-import { isQuorum } from '../decide.js';
-import { isPair, type ReadWriteSystem } from '../pairs.js';
-import type { QuorumSystem } from '../system.js';
-import { checkCapacity, checkLatencyMs, quorumLatencyMs, type Capacity, type MembersFigures } from './members.js';
+import { copyData } from '../../core/copy-data.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { checkNumber, checkOptionKeys, checkRecord } from '../../core/options.ts';
+import { isQuorum } from '../decide.ts';
+import { isPair, type ReadWriteSystem } from '../pairs.ts';
+import type { QuorumSystem } from '../system.ts';
+import { checkCapacity, checkLatencyMs, quorumLatencyMs, type Capacity, type MembersFigures } from './members.ts';
 
 /**
  * The fraction of requests that are reads, from 0 to 1, or several fractions with weights. `[[0.1, 1], [0.75, 1]]`

@@ -1,10 +1,10 @@
-import { checkOptionKeys, pickOptions } from '../../core/options.js';
-import { isPair, type ReadWriteSystem } from '../pairs.js';
-import type { QuorumSystem } from '../system.js';
-import type { MembersFigures } from './members.js';
-import { minimalQuorums, type MinimalQuorumsOptions } from './minimal-quorums.js';
-import { requireResilience } from './no-strategy.js';
-import { Strategy, type WeightedQuorums } from './strategy.js';
+import { checkOptionKeys, pickOptions } from '../../core/options.ts';
+import { isPair, type ReadWriteSystem } from '../pairs.ts';
+import type { QuorumSystem } from '../system.ts';
+import type { MembersFigures } from './members.ts';
+import { minimalQuorums, type MinimalQuorumsOptions } from './minimal-quorums.ts';
+import { requireResilience } from './no-strategy.ts';
+import { Strategy, type WeightedQuorums } from './strategy.ts';
 
 /** Options of {@link uniformStrategy}. */
 export interface UniformStrategyOptions extends MinimalQuorumsOptions {

@@ -3,12 +3,12 @@
  * encrypted data.
  */
 import { createCipheriv, createDecipheriv } from 'node:crypto';
-import { checkBytes, copyBytes, joinBytes } from '../../../base/core/bytes.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { CheckpointPiece } from '../../../base/core/journal.js';
-import { SEALED } from '../../../base/core/sealed.js';
-import { decryptionError, isEncrypted, NONCE_BYTES, TAG_BYTES } from './format.js';
-import { KEY_ID_BYTES, SALT_BYTES, type Keyring } from './keyring.js';
+import { checkBytes, copyBytes, joinBytes } from '../../../base/core/bytes.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { CheckpointPiece } from '../../../base/core/journal.ts';
+import { SEALED } from '../../../base/core/sealed.ts';
+import { decryptionError, isEncrypted, NONCE_BYTES, TAG_BYTES } from './format.ts';
+import { KEY_ID_BYTES, SALT_BYTES, type Keyring } from './keyring.ts';
 
 const KEY_PURPOSE = 'quorate journal checkpoint';
 const HEADER_BYTES = SEALED.length + KEY_ID_BYTES + SALT_BYTES;

@@ -1,8 +1,8 @@
-import type { Journal, ReplayItem, ReplayOptions } from '../../../base/core/journal.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { CheckpointCipher } from './checkpoint-cipher.js';
-import { Keyring, type EncryptionOptions } from './keyring.js';
-import { RecordCipher } from './record-cipher.js';
+import type { Journal, ReplayItem, ReplayOptions } from '../../../base/core/journal.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { CheckpointCipher } from './checkpoint-cipher.ts';
+import { Keyring, type EncryptionOptions } from './keyring.ts';
+import { RecordCipher } from './record-cipher.ts';
 
 /** The record and checkpoint ciphers for one set of keys. */
 export class Ciphers {

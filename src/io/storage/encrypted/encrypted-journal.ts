@@ -1,4 +1,4 @@
-import { sharedSymbol } from '../../../base/core/copies.js';
+import { sharedSymbol } from '../../../base/core/copies.ts';
 import type {
   CheckpointOptions,
   CheckpointPiece,
@@ -7,15 +7,15 @@ import type {
   ReadOptions,
   ReplayItem,
   ReplayOptions,
-} from '../../../base/core/journal.js';
-import { checkList } from '../../../base/core/options.js';
-import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecord } from '../check-records.js';
-import type { FileJournal, FileJournalStatus } from '../file/file-journal.js';
-import { readHeader } from './checkpoint-cipher.js';
-import { Ciphers } from './decrypt.js';
-import { keyIdOf } from './format.js';
-import type { EncryptionOptions } from './keyring.js';
-import { RECORD_OVERHEAD } from './record-cipher.js';
+} from '../../../base/core/journal.ts';
+import { checkList } from '../../../base/core/options.ts';
+import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecord } from '../check-records.ts';
+import type { FileJournal, FileJournalStatus } from '../file/file-journal.ts';
+import { readHeader } from './checkpoint-cipher.ts';
+import { Ciphers } from './decrypt.ts';
+import { keyIdOf } from './format.ts';
+import type { EncryptionOptions } from './keyring.ts';
+import { RECORD_OVERHEAD } from './record-cipher.ts';
 
 /**
  * A {@link Journal} that wraps another journal and encrypts the data of records and checkpoints with AES-256-GCM. It

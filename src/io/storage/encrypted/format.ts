@@ -1,7 +1,7 @@
 /** Helpers for the format of encrypted journal data, which begins with the marker `SEALED`, a key id and a salt. */
-import { QuorateError } from '../../../base/core/errors.js';
-import { isSealed, SEALED } from '../../../base/core/sealed.js';
-import { KEY_ID_BYTES, SALT_BYTES, type Keyring } from './keyring.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { isSealed, SEALED } from '../../../base/core/sealed.ts';
+import { KEY_ID_BYTES, SALT_BYTES, type Keyring } from './keyring.ts';
 
 /** The size of an AES-GCM nonce. */
 export const NONCE_BYTES = 12;

@@ -1,6 +1,6 @@
-import { readTextFile } from '../../../base/config/node/text-file.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { KEY_BYTES } from './keyring.js';
+import { readTextFile } from '../../../base/config/node/text-file.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { KEY_BYTES } from './keyring.ts';
 
 /**
  * Reads keys from a text file: one per line, as 64 hexadecimal digits or in base64, newest first. Empty lines and lines

@@ -3,9 +3,9 @@
  * user's key, a random salt and a purpose (records or checkpoints).
  */
 import { hkdfSync, randomBytes } from 'node:crypto';
-import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkBoolean, checkList, checkOptions } from '../../../base/core/options.js';
+import { checkBytes, copyBytes } from '../../../base/core/bytes.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkBoolean, checkList, checkOptions } from '../../../base/core/options.ts';
 
 /** The size of an AES-256 key. */
 export const KEY_BYTES = 32;

@@ -3,11 +3,11 @@
  * data, and `head` is the key id followed by the salt.
  */
 import { createCipheriv, createDecipheriv } from 'node:crypto';
-import { allocateBytes } from '../../../base/core/bytes.js';
-import type { JournalRecord } from '../../../base/core/journal.js';
-import { SEALED } from '../../../base/core/sealed.js';
-import { decryptionError, isEncrypted, NONCE_BYTES, TAG_BYTES } from './format.js';
-import { KEY_ID_BYTES, SALT_BYTES, type DerivedKey, type Keyring } from './keyring.js';
+import { allocateBytes } from '../../../base/core/bytes.ts';
+import type { JournalRecord } from '../../../base/core/journal.ts';
+import { SEALED } from '../../../base/core/sealed.ts';
+import { decryptionError, isEncrypted, NONCE_BYTES, TAG_BYTES } from './format.ts';
+import { KEY_ID_BYTES, SALT_BYTES, type DerivedKey, type Keyring } from './keyring.ts';
 
 const KEY_PURPOSE = 'quorate journal record';
 const HEADER_OFFSET = SEALED.length;

@@ -3,11 +3,11 @@
  * stored in the journal's directory.
  */
 import { join } from 'node:path';
-import { decodeManifest, findDamage, manifestsIn, type RecordFile } from '../../driver/record-files.js';
-import { JournalError } from './errors.js';
-import type { OpenFile } from './file-layer.js';
-import { isAttached } from './recovery.js';
-import type { JournalState } from './store.js';
+import { decodeManifest, findDamage, manifestsIn, type RecordFile } from '../../driver/record-files.ts';
+import { JournalError } from './errors.ts';
+import type { OpenFile } from './file-layer.ts';
+import { isAttached } from './recovery.ts';
+import type { JournalState } from './store.ts';
 
 const REMEDY =
   'A running member fetches damaged records from the others, so try again later, or use another member or backup. ' +

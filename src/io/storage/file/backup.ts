@@ -4,13 +4,13 @@
  */
 import { rmdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import type { ReplayItem } from '../../../base/core/journal.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { Lifetime } from '../../../base/waiting/lifetime.js';
-import { manifestsIn } from '../../driver/record-files.js';
-import { openAttachedFiles, type SourceFile } from './attached.js';
-import { corruption, unusableDirectory } from './errors.js';
-import { syncParent, type FileLayer, type OpenFile } from './file-layer.js';
+import type { ReplayItem } from '../../../base/core/journal.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { Lifetime } from '../../../base/waiting/lifetime.ts';
+import { manifestsIn } from '../../driver/record-files.ts';
+import { openAttachedFiles, type SourceFile } from './attached.ts';
+import { corruption, unusableDirectory } from './errors.ts';
+import { syncParent, type FileLayer, type OpenFile } from './file-layer.ts';
 import {
   inspectFileJournal,
   openFrozenJournal,
@@ -18,13 +18,13 @@ import {
   reportWithRecords,
   withFrozenJournal,
   type JournalReport,
-} from './inspect.js';
-import { BACKUP_NAME, writeMetadata, type Metadata } from './metadata.js';
-import { nodeFileLayer } from './node-file-layer.js';
-import { checkDirectory } from './options.js';
-import { replay } from './replay.js';
-import type { JournalState } from './store.js';
-import { copyFailure } from './system-failure.js';
+} from './inspect.ts';
+import { BACKUP_NAME, writeMetadata, type Metadata } from './metadata.ts';
+import { nodeFileLayer } from './node-file-layer.ts';
+import { checkDirectory } from './options.ts';
+import { replay } from './replay.ts';
+import type { JournalState } from './store.ts';
+import { copyFailure } from './system-failure.ts';
 
 const COPY_CHUNK_BYTES = 1024 * 1024;
 

@@ -2,16 +2,16 @@
  * Appends records to the segment files of a file journal. A position is a byte offset in the journal as a whole, across
  * segments. A stub is a placeholder file for freed segments, and is never appended to.
  */
-import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
-import { doubling, Histogram } from '../../../base/core/histogram.js';
-import type { JournalRecord } from '../../../base/core/journal.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { checkRecords } from '../check-records.js';
-import { Batch } from './batch.js';
-import type { FileJournalLimits } from './options.js';
-import { frameSize } from './record-format.js';
-import { encodeSegmentHeader, Segment, segmentPath, PREALLOCATED_BYTES } from './segment.js';
-import type { JournalState } from './store.js';
+import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
+import { doubling, Histogram } from '../../../base/core/histogram.ts';
+import type { JournalRecord } from '../../../base/core/journal.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { checkRecords } from '../check-records.ts';
+import { Batch } from './batch.ts';
+import type { FileJournalLimits } from './options.ts';
+import { frameSize } from './record-format.ts';
+import { encodeSegmentHeader, Segment, segmentPath, PREALLOCATED_BYTES } from './segment.ts';
+import type { JournalState } from './store.ts';
 
 /**
  * The size limit of a batch, unless a single record is larger. Small enough that a slow disk shows regular progress,

@@ -2,12 +2,12 @@
  * The write buffer of the file journal. A frame is one encoded record, and its position is its byte offset in the
  * journal as a whole.
  */
-import type { JournalRecord } from '../../../base/core/journal.js';
-import { deferred } from '../../../base/waiting/index.js';
-import type { GroupState } from './group-state.js';
-import { addToRanges, protectionOfRecord } from './protection.js';
-import { encodeFrame, frameSize } from './record-format.js';
-import type { Segment } from './segment.js';
+import type { JournalRecord } from '../../../base/core/journal.ts';
+import { deferred } from '../../../base/waiting/index.ts';
+import type { GroupState } from './group-state.ts';
+import { addToRanges, protectionOfRecord } from './protection.ts';
+import { encodeFrame, frameSize } from './record-format.ts';
+import type { Segment } from './segment.ts';
 
 const INITIAL_BYTES = 64 * 1024;
 const MAX_RETAINED_BYTES = 4 * 1024 * 1024;

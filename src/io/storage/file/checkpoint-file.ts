@@ -3,15 +3,15 @@
  * the logs in a journal).
  */
 import { dirname, join } from 'node:path';
-import type { CheckpointPiece, ReplayItem } from '../../../base/core/journal.js';
-import { systemClock } from '../../../base/core/system.js';
-import { soon } from '../../../base/waiting/index.js';
-import { crc32 } from './crc32.js';
-import { corruption } from './errors.js';
-import type { FileLayer, OpenFile } from './file-layer.js';
-import { checkFormat } from './format.js';
-import { KEY_PREFIX_BYTES, protectionAt } from './protection.js';
-import { SharedFile } from './shared-file.js';
+import type { CheckpointPiece, ReplayItem } from '../../../base/core/journal.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { soon } from '../../../base/waiting/index.ts';
+import { crc32 } from './crc32.ts';
+import { corruption } from './errors.ts';
+import type { FileLayer, OpenFile } from './file-layer.ts';
+import { checkFormat } from './format.ts';
+import { KEY_PREFIX_BYTES, protectionAt } from './protection.ts';
+import { SharedFile } from './shared-file.ts';
 
 /** Checkpoint data is checksummed in blocks of this size, so that any chunk can be read and verified on its own. */
 const BLOCK_BYTES = 64 * 1024;

@@ -3,18 +3,18 @@
  * boundary of a checkpoint is the journal position up to which it replaces records.
  */
 import { join } from 'node:path';
-import { checkBytes } from '../../../base/core/bytes.js';
-import type { CheckpointOptions } from '../../../base/core/journal.js';
-import { Interruptible } from '../../../base/waiting/index.js';
-import type { BatchWriter } from './batch-writer.js';
-import { CheckpointDataWriter, CheckpointFile, checkpointPath, type CheckpointFooter } from './checkpoint-file.js';
-import { eraseRetired, protectionOfFile } from './erase.js';
-import { FileInUseError, type OpenFile } from './file-layer.js';
-import type { GroupState } from './group-state.js';
-import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
-import { requestCheckpoints, reclaim } from './reclaim.js';
-import type { JournalState } from './store.js';
-import { checkpointSpaceError } from './system-failure.js';
+import { checkBytes } from '../../../base/core/bytes.ts';
+import type { CheckpointOptions } from '../../../base/core/journal.ts';
+import { Interruptible } from '../../../base/waiting/index.ts';
+import type { BatchWriter } from './batch-writer.ts';
+import { CheckpointDataWriter, CheckpointFile, checkpointPath, type CheckpointFooter } from './checkpoint-file.ts';
+import { eraseRetired, protectionOfFile } from './erase.ts';
+import { FileInUseError, type OpenFile } from './file-layer.ts';
+import type { GroupState } from './group-state.ts';
+import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.ts';
+import { requestCheckpoints, reclaim } from './reclaim.ts';
+import type { JournalState } from './store.ts';
+import { checkpointSpaceError } from './system-failure.ts';
 
 /** The checkpoint metadata that is fixed at the time of the call. */
 interface CheckpointPlan {

@@ -1,5 +1,5 @@
 import zlib from 'node:zlib';
-import { crc32 as portable } from '../../../base/core/crc32.js';
+import { crc32 as portable } from '../../../base/core/crc32.ts';
 
 /**
  * Computes a CRC-32 with `zlib.crc32`, which is several times faster than this library's portable implementation. Falls

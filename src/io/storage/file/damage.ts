@@ -2,9 +2,9 @@
  * Tells a torn write from corruption when recovery finds invalid bytes in the journal's last segment file. Records are
  * stored as frames, and are written in batches with one fsync each. Every frame records where its batch starts.
  */
-import { claimedDistance, claimedSize, FRAME_HEADER_BYTES, type Frame } from './record-format.js';
-import { RecordScanner, type ScanRange } from './record-scanner.js';
-import type { Segment } from './segment.js';
+import { claimedDistance, claimedSize, FRAME_HEADER_BYTES, type Frame } from './record-format.ts';
+import { RecordScanner, type ScanRange } from './record-scanner.ts';
+import type { Segment } from './segment.ts';
 
 const WINDOW_BYTES = 1024 * 1024;
 

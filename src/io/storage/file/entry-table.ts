@@ -1,5 +1,5 @@
 /** The in-memory index of the file journal. */
-import { countWhile } from '../../../base/collections/search.js';
+import { countWhile } from '../../../base/collections/search.ts';
 
 const MISSING = -1;
 const MIN_CAPACITY = 16;

@@ -4,17 +4,17 @@
  * in which their data is overwritten. The frames keep their positions and headers, so recovery is unaffected.
  */
 import { join } from 'node:path';
-import type { BatchWriter } from './batch-writer.js';
-import { corruption } from './errors.js';
-import type { OpenFile } from './file-layer.js';
-import type { GroupState } from './group-state.js';
-import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
-import { ERASED_BYTE, KEY_PREFIX_BYTES, protectionAt, type ProtectedRange } from './protection.js';
-import { isNeeded } from './reclaim.js';
-import { encodeFrame, type Frame } from './record-format.js';
-import { RecordScanner } from './record-scanner.js';
-import { encodeSegmentHeader, Segment } from './segment.js';
-import type { JournalState } from './store.js';
+import type { BatchWriter } from './batch-writer.ts';
+import { corruption } from './errors.ts';
+import type { OpenFile } from './file-layer.ts';
+import type { GroupState } from './group-state.ts';
+import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.ts';
+import { ERASED_BYTE, KEY_PREFIX_BYTES, protectionAt, type ProtectedRange } from './protection.ts';
+import { isNeeded } from './reclaim.ts';
+import { encodeFrame, type Frame } from './record-format.ts';
+import { RecordScanner } from './record-scanner.ts';
+import { encodeSegmentHeader, Segment } from './segment.ts';
+import type { JournalState } from './store.ts';
 
 /** The free space that a copy must leave for the appends that run meanwhile. */
 const SPARE_BYTES = 8 << 20;

@@ -1,5 +1,5 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
 
 /**
  * The codes of a {@link JournalError}. These names are stable:

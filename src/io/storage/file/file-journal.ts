@@ -1,5 +1,5 @@
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import type { HistogramStatus } from '../../../base/core/histogram.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import type { HistogramStatus } from '../../../base/core/histogram.ts';
 import type {
   CheckpointOptions,
   CheckpointPiece,
@@ -8,18 +8,18 @@ import type {
   ReadOptions,
   ReplayItem,
   ReplayOptions,
-} from '../../../base/core/journal.js';
-import { waitAtMost } from '../../../base/waiting/index.js';
-import { checkCheckpoint, checkCheckpointRead, checkRead, checkReplay } from '../check-records.js';
-import { BatchWriter } from './batch-writer.js';
-import { CheckpointWriter } from './checkpoint-writer.js';
-import { findRetired } from './erase.js';
-import type { FileJournalLimits } from './options.js';
-import { nameOfProtection } from './protection.js';
-import { readEntries } from './record-reader.js';
-import { replay, replayGroup } from './replay.js';
-import type { JournalState } from './store.js';
-import { stalledError } from './system-failure.js';
+} from '../../../base/core/journal.ts';
+import { waitAtMost } from '../../../base/waiting/index.ts';
+import { checkCheckpoint, checkCheckpointRead, checkRead, checkReplay } from '../check-records.ts';
+import { BatchWriter } from './batch-writer.ts';
+import { CheckpointWriter } from './checkpoint-writer.ts';
+import { findRetired } from './erase.ts';
+import type { FileJournalLimits } from './options.ts';
+import { nameOfProtection } from './protection.ts';
+import { readEntries } from './record-reader.ts';
+import { replay, replayGroup } from './replay.ts';
+import type { JournalState } from './store.ts';
+import { stalledError } from './system-failure.ts';
 
 /** The current size of a file journal. */
 export interface FileJournalStatus {

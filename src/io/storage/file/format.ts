@@ -1,4 +1,4 @@
-import { JournalError } from './errors.js';
+import { JournalError } from './errors.ts';
 
 /*
  * All files of a journal share one file format version, which `journal.json` also stores. An existing journal keeps its

@@ -4,13 +4,13 @@
  */
 import { constants, open, readdir, stat, type FileHandle } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { parseCheckpointName } from './checkpoint-file.js';
-import { JournalError, missingFile, unusableDirectory } from './errors.js';
-import type { FileLayer, OpenFile } from './file-layer.js';
-import { BACKUP_NAME, METADATA_NAME } from './metadata.js';
-import { readFully } from './node-file-layer.js';
-import { isAttached, isJournalFile } from './recovery.js';
-import { PREALLOCATED_BYTES } from './segment.js';
+import { parseCheckpointName } from './checkpoint-file.ts';
+import { JournalError, missingFile, unusableDirectory } from './errors.ts';
+import type { FileLayer, OpenFile } from './file-layer.ts';
+import { BACKUP_NAME, METADATA_NAME } from './metadata.ts';
+import { readFully } from './node-file-layer.ts';
+import { isAttached, isJournalFile } from './recovery.ts';
+import { PREALLOCATED_BYTES } from './segment.ts';
 
 /**
  * How many times to try capturing the files. Only a concurrent checkpoint forces a retry, so the second attempt nearly

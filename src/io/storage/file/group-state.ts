@@ -1,6 +1,6 @@
-import type { CheckpointFile } from './checkpoint-file.js';
-import { EntryTable } from './entry-table.js';
-import type { ProtectedRange } from './protection.js';
+import type { CheckpointFile } from './checkpoint-file.ts';
+import { EntryTable } from './entry-table.ts';
+import type { ProtectedRange } from './protection.ts';
 
 /**
  * The in-memory state of one group, which is one of the logs that share a file journal. Positions are byte offsets in

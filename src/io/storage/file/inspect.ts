@@ -3,14 +3,14 @@
  * point-in-time) view of the files, so nothing on disk changes.
  */
 import { join } from 'node:path';
-import { openAttachedFiles, verifyAttached } from './attached.js';
-import { freeze, type FrozenFiles } from './frozen-files.js';
-import { BACKUP_NAME, METADATA_NAME, readMetadata } from './metadata.js';
-import { checkDirectory } from './options.js';
-import { recover } from './recovery.js';
-import { replay } from './replay.js';
-import { JournalState } from './store.js';
-import { openFailure } from './system-failure.js';
+import { openAttachedFiles, verifyAttached } from './attached.ts';
+import { freeze, type FrozenFiles } from './frozen-files.ts';
+import { BACKUP_NAME, METADATA_NAME, readMetadata } from './metadata.ts';
+import { checkDirectory } from './options.ts';
+import { recover } from './recovery.ts';
+import { replay } from './replay.ts';
+import { JournalState } from './store.ts';
+import { openFailure } from './system-failure.ts';
 
 /** A summary of the contents of a journal or a backup. */
 export interface JournalReport {

@@ -14,9 +14,9 @@ import {
 } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { join, relative, resolve as resolvePath } from 'node:path';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { JournalError, unusableDirectory } from './errors.js';
-import { NO_SOCKETS, openFailure } from './system-failure.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { JournalError, unusableDirectory } from './errors.ts';
+import { NO_SOCKETS, openFailure } from './system-failure.ts';
 
 /** Names that the lock uses in the directory of a journal. */
 const LOCK_NAME = /^(?:lock|claim)-\d+-[0-9a-f]+$/;

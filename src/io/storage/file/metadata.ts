@@ -1,11 +1,11 @@
 /** Reads and writes `journal.json`, the metadata file of a file journal. */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { systemSeed } from '../../../base/core/system.js';
-import { readText } from '../../../base/core/text.js';
-import { crc32 } from './crc32.js';
-import { corruption, JournalError } from './errors.js';
-import type { FileLayer } from './file-layer.js';
-import { checkFormat, FORMAT, isKnownFormat } from './format.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { systemSeed } from '../../../base/core/system.ts';
+import { readText } from '../../../base/core/text.ts';
+import { crc32 } from './crc32.ts';
+import { corruption, JournalError } from './errors.ts';
+import type { FileLayer } from './file-layer.ts';
+import { checkFormat, FORMAT, isKnownFormat } from './format.ts';
 
 /** The name of the metadata file, which identifies the journal's owner. */
 export const METADATA_NAME = 'journal.json';

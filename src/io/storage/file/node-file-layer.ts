@@ -1,11 +1,11 @@
 /** The real file system, behind the `FileLayer` interface that the file journal uses. */
 import { constants, fstatSync, readlinkSync, write } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, statfs, type FileHandle } from 'node:fs/promises';
-import { blockSizeOf } from './block-size.js';
-import type { FileLayer, OpenFile, OpenMode } from './file-layer.js';
-import { lockDirectory } from './lock.js';
-import { adaptToWindows, lockByHandle } from './windows.js';
-import { writeAll, type WriteSome } from './write-all.js';
+import { blockSizeOf } from './block-size.ts';
+import type { FileLayer, OpenFile, OpenMode } from './file-layer.ts';
+import { lockDirectory } from './lock.ts';
+import { adaptToWindows, lockByHandle } from './windows.ts';
+import { writeAll, type WriteSome } from './write-all.ts';
 
 const { O_CREAT, O_DSYNC, O_RDONLY, O_RDWR, O_TRUNC } = constants;
 const FLAGS: Readonly<Record<OpenMode, number>> = {

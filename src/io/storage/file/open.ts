@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { JournalError, missingFile } from './errors.js';
-import { FileJournal } from './file-journal.js';
-import { syncParent } from './file-layer.js';
+import { JournalError, missingFile } from './errors.ts';
+import { FileJournal } from './file-journal.ts';
+import { syncParent } from './file-layer.ts';
 import {
   BACKUP_NAME,
   checkOwner,
@@ -11,11 +11,11 @@ import {
   TEMPORARY_SUFFIX,
   writeMetadata,
   type Metadata,
-} from './metadata.js';
-import { checkFileJournalOptions, type CheckedFileJournalOptions, type FileJournalOptions } from './options.js';
-import { isJournalFile, recover } from './recovery.js';
-import { JournalState } from './store.js';
-import { openFailure } from './system-failure.js';
+} from './metadata.ts';
+import { checkFileJournalOptions, type CheckedFileJournalOptions, type FileJournalOptions } from './options.ts';
+import { isJournalFile, recover } from './recovery.ts';
+import { JournalState } from './store.ts';
+import { openFailure } from './system-failure.ts';
 
 /**
  * Opens the journal in a directory, and creates the directory if it is missing. After a crash it recovers: it truncates

@@ -1,13 +1,13 @@
 import { resolve } from 'node:path';
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import { unusableDirectory } from './errors.js';
-import type { FileLayer } from './file-layer.js';
-import { nodeFileLayer } from './node-file-layer.js';
-import { MAX_DATA_BYTES } from './record-format.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { unusableDirectory } from './errors.ts';
+import type { FileLayer } from './file-layer.ts';
+import { nodeFileLayer } from './node-file-layer.ts';
+import { MAX_DATA_BYTES } from './record-format.ts';
 
 /** Options of `openFileJournal`. */
 export interface FileJournalOptions {

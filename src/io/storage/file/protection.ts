@@ -2,7 +2,7 @@
  * Tracks how the stored records are protected, so that a change of encryption leaves no old records behind. A
  * protection is the id of the key that encrypted the data, as a number, or {@link PLAIN}.
  */
-import { SEALED } from '../../../base/core/sealed.js';
+import { SEALED } from '../../../base/core/sealed.ts';
 
 /** The protection of unencrypted data. */
 const PLAIN = -1;

@@ -2,10 +2,10 @@
  * Frees disk space after a checkpoint. All groups (logs) of a journal share its segment files, so a segment can be
  * removed only when no group has live records in it.
  */
-import type { GroupState } from './group-state.js';
-import { TEMPORARY_SUFFIX } from './metadata.js';
-import { encodeSegmentHeader, Segment } from './segment.js';
-import type { JournalState } from './store.js';
+import type { GroupState } from './group-state.ts';
+import { TEMPORARY_SUFFIX } from './metadata.ts';
+import { encodeSegmentHeader, Segment } from './segment.ts';
+import type { JournalState } from './store.ts';
 
 /** A segment is sparse if less than this share of its bytes is still needed. */
 const SPARSE_SHARE = 1 / 4;

@@ -1,7 +1,7 @@
 /** Encodes and decodes the records in the segment files of a file journal. */
-import type { JournalRecord } from '../../../base/core/journal.js';
-import { crc32 } from './crc32.js';
-import { protectionOfRecord } from './protection.js';
+import type { JournalRecord } from '../../../base/core/journal.ts';
+import { crc32 } from './crc32.ts';
+import { protectionOfRecord } from './protection.ts';
 
 /**
  * A record on the disk, a frame, little-endian:

@@ -2,14 +2,14 @@
  * Random reads from the file journal. Nearby records are merged into spans, each fetched with one read, and a window of
  * spans is read concurrently. `salt` is the seed of the journal's checksums.
  */
-import { countWhile } from '../../../base/collections/search.js';
-import type { JournalRecord } from '../../../base/core/journal.js';
-import { corruption } from './errors.js';
-import type { GroupState } from './group-state.js';
-import { decodeFrame, FRAME_HEADER_BYTES, recordOf } from './record-format.js';
-import type { Segment } from './segment.js';
-import { retainAll } from './shared-file.js';
-import type { JournalState } from './store.js';
+import { countWhile } from '../../../base/collections/search.ts';
+import type { JournalRecord } from '../../../base/core/journal.ts';
+import { corruption } from './errors.ts';
+import type { GroupState } from './group-state.ts';
+import { decodeFrame, FRAME_HEADER_BYTES, recordOf } from './record-format.ts';
+import type { Segment } from './segment.ts';
+import { retainAll } from './shared-file.ts';
+import type { JournalState } from './store.ts';
 
 /**
  * Records at most this far from each other are read together: reading a little too much is cheaper than a second read.

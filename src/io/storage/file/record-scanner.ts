@@ -1,7 +1,7 @@
 /** A sequential reader for the frames (encoded records) in a segment file of the journal. */
-import type { JournalRecord } from '../../../base/core/journal.js';
-import { claimedSize, decodeFrame, FRAME_HEADER_BYTES, recordOf, type Frame } from './record-format.js';
-import type { Segment } from './segment.js';
+import type { JournalRecord } from '../../../base/core/journal.ts';
+import { claimedSize, decodeFrame, FRAME_HEADER_BYTES, recordOf, type Frame } from './record-format.ts';
+import type { Segment } from './segment.ts';
 
 const WINDOW_BYTES = 64 * 1024;
 

@@ -4,14 +4,14 @@
  * which it replaces records.
  */
 import { basename, join } from 'node:path';
-import { checkpointPath, openCheckpoint, parseCheckpointName } from './checkpoint-file.js';
-import { isTornWrite, hasUnwrittenBytes } from './damage.js';
-import { corruption, missingFile } from './errors.js';
-import type { GroupState } from './group-state.js';
-import { METADATA_NAME } from './metadata.js';
-import { addToRanges } from './protection.js';
-import type { Frame } from './record-format.js';
-import { RecordScanner } from './record-scanner.js';
+import { checkpointPath, openCheckpoint, parseCheckpointName } from './checkpoint-file.ts';
+import { isTornWrite, hasUnwrittenBytes } from './damage.ts';
+import { corruption, missingFile } from './errors.ts';
+import type { GroupState } from './group-state.ts';
+import { METADATA_NAME } from './metadata.ts';
+import { addToRanges } from './protection.ts';
+import type { Frame } from './record-format.ts';
+import { RecordScanner } from './record-scanner.ts';
 import {
   decodeSegmentHeader,
   encodeSegmentHeader,
@@ -19,8 +19,8 @@ import {
   SEGMENT_HEADER_BYTES,
   segmentBase,
   segmentPath,
-} from './segment.js';
-import type { JournalState } from './store.js';
+} from './segment.ts';
+import type { JournalState } from './store.ts';
 
 const COPY_BYTES = 1024 * 1024;
 

@@ -1,17 +1,17 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Clock } from '../../../base/core/clock.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type ReportOptions } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import { holdProcess, sleepInBackground } from '../../../base/waiting/index.js';
-import { manifestsIn } from '../../driver/record-files.js';
-import { backupFileJournal, openJournalBackup, type JournalBackup } from './backup.js';
-import type { JournalReport } from './inspect.js';
-import { BACKUP_NAME } from './metadata.js';
-import { nodeFileLayer } from './node-file-layer.js';
-import { checkDirectory } from './options.js';
-import { copyFailure } from './system-failure.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { holdProcess, sleepInBackground } from '../../../base/waiting/index.ts';
+import { manifestsIn } from '../../driver/record-files.ts';
+import { backupFileJournal, openJournalBackup, type JournalBackup } from './backup.ts';
+import type { JournalReport } from './inspect.ts';
+import { BACKUP_NAME } from './metadata.ts';
+import { nodeFileLayer } from './node-file-layer.ts';
+import { checkDirectory } from './options.ts';
+import { copyFailure } from './system-failure.ts';
 
 /** Options of {@link backUpRegularly}. */
 export interface RegularBackupsOptions extends ReportOptions {

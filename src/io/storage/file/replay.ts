@@ -3,15 +3,15 @@
  * Records before a group's `boundary` position are replaced by its checkpoint, except for the log entries that it
  * keeps. Stub segments stand in for freed data, and hold no records.
  */
-import type { ReplayItem } from '../../../base/core/journal.js';
-import type { EntryTable } from './entry-table.js';
-import { corruption } from './errors.js';
-import type { GroupState } from './group-state.js';
-import { readRecordsAt, type RecordLocation } from './record-reader.js';
-import type { Frame } from './record-format.js';
-import { RecordScanner } from './record-scanner.js';
-import { retainAll } from './shared-file.js';
-import type { JournalState } from './store.js';
+import type { ReplayItem } from '../../../base/core/journal.ts';
+import type { EntryTable } from './entry-table.ts';
+import { corruption } from './errors.ts';
+import type { GroupState } from './group-state.ts';
+import { readRecordsAt, type RecordLocation } from './record-reader.ts';
+import type { Frame } from './record-format.ts';
+import { RecordScanner } from './record-scanner.ts';
+import { retainAll } from './shared-file.ts';
+import type { JournalState } from './store.ts';
 
 /** A snapshot of a group's state at the start of a replay. */
 type GroupView = Pick<GroupState, 'boundary' | 'entries' | 'checkpoint'>;

@@ -1,9 +1,9 @@
 /** Segment files, which hold the records of a file journal. A frame is one encoded record. */
 import { join } from 'node:path';
-import { crc32 } from './crc32.js';
-import type { OpenFile } from './file-layer.js';
-import { checkFormat } from './format.js';
-import { SharedFile } from './shared-file.js';
+import { crc32 } from './crc32.ts';
+import type { OpenFile } from './file-layer.ts';
+import { checkFormat } from './format.ts';
+import { SharedFile } from './shared-file.ts';
 
 /**
  * A segment file begins with this header, little-endian: `QJSG`, the format, the position of the first frame (the base)

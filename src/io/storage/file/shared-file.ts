@@ -1,5 +1,5 @@
-import { readFailure } from './errors.js';
-import type { OpenFile } from './file-layer.js';
+import { readFailure } from './errors.ts';
+import type { OpenFile } from './file-layer.ts';
 
 /**
  * A reference-counted open file. A reader can continue after the file is deleted, because a deleted file keeps its

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import type { JournalError } from './errors.js';
-import type { FileLayer } from './file-layer.js';
-import { GroupState } from './group-state.js';
-import { METADATA_NAME, readMetadata, writeMetadata, type Metadata } from './metadata.js';
-import type { Segment } from './segment.js';
-import type { SharedFile } from './shared-file.js';
-import { alreadyFailedError, writeFailure } from './system-failure.js';
+import type { JournalError } from './errors.ts';
+import type { FileLayer } from './file-layer.ts';
+import { GroupState } from './group-state.ts';
+import { METADATA_NAME, readMetadata, writeMetadata, type Metadata } from './metadata.ts';
+import type { Segment } from './segment.ts';
+import type { SharedFile } from './shared-file.ts';
+import { alreadyFailedError, writeFailure } from './system-failure.ts';
 
 /**
  * The state shared by the components of an open file journal: its segment files, which hold the encoded records

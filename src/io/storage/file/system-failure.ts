@@ -1,8 +1,8 @@
 /** Converts operating system errors, such as `ENOSPC`, into journal errors that name a cause and a remedy. */
 import { constants } from 'node:os';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { JournalError, unusableDirectory, type JournalErrorCode } from './errors.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { JournalError, unusableDirectory, type JournalErrorCode } from './errors.ts';
 
 /** The journal error code, reason and remedy for a system error code. */
 interface Explanation {

@@ -5,10 +5,10 @@
 import { randomUUID } from 'node:crypto';
 import { constants, open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { systemClock } from '../../../base/core/system.js';
-import { sleep } from '../../../base/waiting/index.js';
-import { JournalError, unusableDirectory } from './errors.js';
-import { FileInUseError, type FileLayer } from './file-layer.js';
+import { systemClock } from '../../../base/core/system.ts';
+import { sleep } from '../../../base/waiting/index.ts';
+import { JournalError, unusableDirectory } from './errors.ts';
+import { FileInUseError, type FileLayer } from './file-layer.ts';
 
 /** libuv's flag for a handle that excludes all other handles. Node.js passes it on, but does not export it. */
 const UV_FS_O_EXLOCK = 0x1000_0000;

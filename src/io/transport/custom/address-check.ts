@@ -3,7 +3,7 @@
  * the peer has moved, or the stored address is a proxy. A custom transport may lose packets silently, so it sends
  * probes to the stored address and to a fallback address, and the peer echoes each probe that arrives.
  */
-import { decoder, encoder } from '../../../base/core/utf8.js';
+import { decoder, encoder } from '../../../base/core/utf8.ts';
 
 /** The channel of probes. A peer that does not know it drops them, so its stored address stays in use. */
 export const PROBE_CHANNEL = 'quorate.address-probe';

@@ -2,12 +2,12 @@
  * Explains why a custom transport drops incoming packets. The explanations appear in the transport's status and in
  * error reports.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Report } from '../../../base/core/report.js';
-import { isPromise } from '../../../base/core/callback-results.js';
-import type { PeerProblem } from '../../../base/core/transport.js';
-import { asByteArray, isPacketFormat, type Packet } from './packet.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { isPromise } from '../../../base/core/callback-results.ts';
+import type { PeerProblem } from '../../../base/core/transport.ts';
+import { asByteArray, isPacketFormat, type Packet } from './packet.ts';
 
 /**
  * How long a delivery problem stays in the status once other packets get through. It exceeds the interval between

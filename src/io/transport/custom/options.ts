@@ -1,11 +1,11 @@
-import type { Codec } from '../../../base/core/codec.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { ReportOptions } from '../../../base/core/report.js';
-import { checkClusterName } from '../cluster-name.js';
-import type { Codecs } from '../codec-port.js';
-import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.js';
+import type { Codec } from '../../../base/core/codec.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { ReportOptions } from '../../../base/core/report.ts';
+import { checkClusterName } from '../cluster-name.ts';
+import type { Codecs } from '../codec-port.ts';
+import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.ts';
 
 /** Where a packet goes. */
 export interface Destination {

@@ -1,7 +1,7 @@
 /** The wire format of a custom transport: a format byte, the routing fields, and the encoded message. */
-import { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { MAX_CLUSTER_BYTES } from '../cluster-name.js';
+import { ByteReader, ByteWriter } from '../../../base/codec/bytes.ts';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { MAX_CLUSTER_BYTES } from '../cluster-name.ts';
 
 /** An encoded message with its routing fields. */
 export interface Packet {

@@ -2,11 +2,11 @@
  * The per-peer state of a custom transport. Such a transport has no connections, so it infers from the results of the
  * user's `send` function whether a peer is reachable, and how large its messages may be.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { PeerProblem } from '../../../base/core/transport.js';
-import type { AddressCheck } from './address-check.js';
-import { RECENT_PROBLEM_MS, PROBLEM_RETENTION_MS } from './dropped-packets.js';
-import type { SendFailure } from './send-failure.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { PeerProblem } from '../../../base/core/transport.ts';
+import type { AddressCheck } from './address-check.ts';
+import { RECENT_PROBLEM_MS, PROBLEM_RETENTION_MS } from './dropped-packets.ts';
+import type { SendFailure } from './send-failure.ts';
 
 /**
  * HTTP 413 (Content Too Large) sets a size limit only if the rejected message had at least this many bytes. The limit

@@ -1,11 +1,11 @@
 /** Classifies the errors and HTTP responses that come from the user's `send` function in a custom transport. */
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { responseStatusOf } from '../../../base/core/http-status.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { reasonWithCauses } from '../../../base/core/reason.js';
-import { systemClock } from '../../../base/core/system.js';
-import type { PeerProblem } from '../../../base/core/transport.js';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { responseStatusOf } from '../../../base/core/http-status.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { reasonWithCauses } from '../../../base/core/reason.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import type { PeerProblem } from '../../../base/core/transport.ts';
 
 /** Why the user's `send` did not deliver a packet. */
 export interface SendFailure {

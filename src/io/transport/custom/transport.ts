@@ -1,6 +1,6 @@
-import { LinkedMap } from '../../../base/collections/linked-map.js';
-import { copyBytes } from '../../../base/core/bytes.js';
-import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import { copyBytes } from '../../../base/core/bytes.ts';
+import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.ts';
 import {
   reportDrain,
   type Channel,
@@ -11,12 +11,12 @@ import {
   type SendQueue,
   type Transport,
   type TransportStatus,
-} from '../../../base/core/transport.js';
-import { Channels } from '../channels.js';
-import { CodecChannel } from '../codec-port.js';
-import { Counters } from '../counters.js';
-import type { LocalChannel, ChannelHost } from '../port.js';
-import { AddressCheck, ECHO_CHANNEL, PROBE_CHANNEL } from './address-check.js';
+} from '../../../base/core/transport.ts';
+import { Channels } from '../channels.ts';
+import { CodecChannel } from '../codec-port.ts';
+import { Counters } from '../counters.ts';
+import type { LocalChannel, ChannelHost } from '../port.ts';
+import { AddressCheck, ECHO_CHANNEL, PROBE_CHANNEL } from './address-check.ts';
 import {
   damagedProblem,
   DroppedPackets,
@@ -24,11 +24,11 @@ import {
   oversizedProblem,
   unreadableProblem,
   type DropKind,
-} from './dropped-packets.js';
-import { checkAddress, type CheckedOptions } from './options.js';
-import { asByteArray, encodePacket, parsePacket, type Packet } from './packet.js';
-import { Peer } from './peer.js';
-import { failureOfError, failureOfResult, type SendFailure } from './send-failure.js';
+} from './dropped-packets.ts';
+import { checkAddress, type CheckedOptions } from './options.ts';
+import { asByteArray, encodePacket, parsePacket, type Packet } from './packet.ts';
+import { Peer } from './peer.ts';
+import { failureOfError, failureOfResult, type SendFailure } from './send-failure.ts';
 
 /** A transport whose packets your own code delivers, made by `createTransport`. */
 export interface CustomTransport extends Transport {

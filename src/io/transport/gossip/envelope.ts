@@ -1,5 +1,5 @@
-import type { GossipKeyring } from './keyring.js';
-import { Sealer } from './seal.js';
+import type { GossipKeyring } from './keyring.ts';
+import { Sealer } from './seal.ts';
 
 /**
  * The gossip transport's protocol version, which is the first byte of each datagram and frame. It starts at 2 because

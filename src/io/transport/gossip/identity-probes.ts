@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { systemClock } from '../../../base/core/system.js';
-import { backOffMs, deferred, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
-import type { Endpoint, Target } from '../udp/target.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { backOffMs, deferred, waitAtMost, type Deferred } from '../../../base/waiting/index.ts';
+import type { Endpoint, Target } from '../udp/target.ts';
 
 const NONCE_BYTES = 8;
 

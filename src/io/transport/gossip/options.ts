@@ -1,19 +1,19 @@
-import { MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
-import { warnOfUnsetSecret } from '../secrets.js';
-import { checkMilliseconds } from '../stream/options.js';
-import type { Secret } from '../stream/prover.js';
-import { namesBytes } from '../udp/datagram.js';
+import { MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { MAX_CHANNEL_NAME_LENGTH } from '../port.ts';
+import { warnOfUnsetSecret } from '../secrets.ts';
+import { checkMilliseconds } from '../stream/options.ts';
+import type { Secret } from '../stream/prover.ts';
+import { namesBytes } from '../udp/datagram.ts';
 import {
   checkUdpOptions,
   DATAGRAM_KEYS,
   MIN_MESSAGE_BYTES,
   type CheckedOptions,
   type UdpTransportOptions,
-} from '../udp/options.js';
-import { GossipKeyring } from './keyring.js';
-import { SEAL_BYTES } from './seal.js';
+} from '../udp/options.ts';
+import { GossipKeyring } from './keyring.ts';
+import { SEAL_BYTES } from './seal.ts';
 
 /** Options of `openGossipTransport`. */
 export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secret' | 'maxQueuedBytes'> {

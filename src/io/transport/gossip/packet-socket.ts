@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { systemClock } from '../../../base/core/system.js';
-import { FrameParser, LENGTH_BYTES } from '../stream/frame.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { FrameParser, LENGTH_BYTES } from '../stream/frame.ts';
 
 /** Receives the events of a {@link PacketSocket}. */
 export interface PacketSocketListener {

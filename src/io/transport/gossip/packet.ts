@@ -1,13 +1,13 @@
 /** The packet format of the gossip transport, before encryption. */
-import { isNodeId } from '../../../base/core/node-id.js';
-import { isChannelName } from '../port.js';
+import { isNodeId } from '../../../base/core/node-id.ts';
+import { isChannelName } from '../port.ts';
 import {
   namesBytes,
   readAddressed,
   writeAddressed,
   type AddressedMessage,
   type RoutingNames,
-} from '../udp/datagram.js';
+} from '../udp/datagram.ts';
 
 /** The packet type. A `question` asks for the receiver's node id. A `greeting` is the first packet on a connection. */
 export type PacketKind = 'message' | 'greeting' | 'question' | 'answer';

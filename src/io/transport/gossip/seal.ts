@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
-import { KEY_ID_BYTES, type Key, type GossipKeyring } from './keyring.js';
+import { KEY_ID_BYTES, type Key, type GossipKeyring } from './keyring.ts';
 
 const SALT_BYTES = 12;
 const COUNTER_BYTES = 6;

@@ -3,15 +3,15 @@
  * requires a connection.
  */
 import { connect, type Server, type Socket } from 'node:net';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { reportDrain, type DropReason } from '../../../base/core/transport.js';
-import type { Counters } from '../counters.js';
-import { LENGTH_BYTES } from '../stream/frame.js';
-import type { UdpPeer } from '../udp/peers.js';
-import type { Endpoint } from '../udp/target.js';
-import type { CheckedGossipOptions } from './options.js';
-import { PacketSocket } from './packet-socket.js';
-import type { Packet } from './packet.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { reportDrain, type DropReason } from '../../../base/core/transport.ts';
+import type { Counters } from '../counters.ts';
+import { LENGTH_BYTES } from '../stream/frame.ts';
+import type { UdpPeer } from '../udp/peers.ts';
+import type { Endpoint } from '../udp/target.ts';
+import type { CheckedGossipOptions } from './options.ts';
+import { PacketSocket } from './packet-socket.ts';
+import type { Packet } from './packet.ts';
 
 /**
  * The size limit of a greeting (the first packet on a connection, which names the sender). It bounds the memory that an

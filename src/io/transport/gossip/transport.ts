@@ -4,24 +4,24 @@
  */
 import type { RemoteInfo } from 'node:dgram';
 import { isIP, type Server } from 'node:net';
-import { parseAddress } from '../../../base/core/address.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import type { Channel, ChannelOptions, DropReason, Transport } from '../../../base/core/transport.js';
-import { checkSignal } from '../../../base/waiting/index.js';
-import { CodecChannel } from '../codec-port.js';
-import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
-import { DatagramNode } from '../udp/datagram-node.js';
-import type { UdpPeer } from '../udp/peers.js';
-import type { BoundSocket } from '../udp/socket.js';
-import { Target, type Endpoint } from '../udp/target.js';
-import { Envelope } from './envelope.js';
-import type { Keyring } from './keyring.js';
-import { largestOverhead, type CheckedGossipOptions } from './options.js';
-import { encodePacket, parsePacket, type Packet, type PacketKind } from './packet.js';
-import { IdentityProbes } from './identity-probes.js';
-import { GossipConnections, type GossipConnectionsOwner } from './streams.js';
+import { parseAddress } from '../../../base/core/address.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import type { Channel, ChannelOptions, DropReason, Transport } from '../../../base/core/transport.ts';
+import { checkSignal } from '../../../base/waiting/index.ts';
+import { CodecChannel } from '../codec-port.ts';
+import { MAX_CHANNEL_NAME_LENGTH } from '../port.ts';
+import { DatagramNode } from '../udp/datagram-node.ts';
+import type { UdpPeer } from '../udp/peers.ts';
+import type { BoundSocket } from '../udp/socket.ts';
+import { Target, type Endpoint } from '../udp/target.ts';
+import { Envelope } from './envelope.ts';
+import type { Keyring } from './keyring.ts';
+import { largestOverhead, type CheckedGossipOptions } from './options.ts';
+import { encodePacket, parsePacket, type Packet, type PacketKind } from './packet.ts';
+import { IdentityProbes } from './identity-probes.ts';
+import { GossipConnections, type GossipConnectionsOwner } from './streams.ts';
 
 /** A transport for large groups, made by `openGossipTransport`. */
 export interface GossipTransport extends Transport {

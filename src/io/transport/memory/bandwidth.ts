@@ -1,6 +1,6 @@
 /** The bandwidth limit of all simulated networks. */
-import { checkNumber } from '../../../base/core/options.js';
-import { byteLength } from '../../../base/core/utf8.js';
+import { checkNumber } from '../../../base/core/options.ts';
+import { byteLength } from '../../../base/core/utf8.ts';
 
 /** Checks a `bytesPerSecond` option. Returns `Infinity` for no limit. @throws InvalidOptionError */
 export function checkBandwidth(name: string, bytesPerSecond = Infinity): number {

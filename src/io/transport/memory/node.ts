@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.js';
-import type { Codec } from '../../../base/core/codec.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Codec } from '../../../base/core/codec.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
 import type {
   Channel,
   ChannelOptions,
@@ -9,12 +9,12 @@ import type {
   SendQueue,
   Transport,
   TransportStatus,
-} from '../../../base/core/transport.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { Channels } from '../channels.js';
-import { Counters } from '../counters.js';
-import { LocalChannel, type ChannelHost } from '../port.js';
-import { DeliveryQueue, type MemoryPacket } from './outbox.js';
+} from '../../../base/core/transport.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { Channels } from '../channels.ts';
+import { Counters } from '../counters.ts';
+import { LocalChannel, type ChannelHost } from '../port.ts';
+import { DeliveryQueue, type MemoryPacket } from './outbox.ts';
 
 /** The state shared by all nodes of a `MemoryNetwork`. */
 export interface MemoryNetworkCore {

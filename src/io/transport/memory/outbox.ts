@@ -1,9 +1,9 @@
-import { isBytes } from '../../../base/core/bytes.js';
-import type { Cancel } from '../../../base/core/clock.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { reportDrain, type SendQueue } from '../../../base/core/transport.js';
-import { Transmitter } from './bandwidth.js';
-import type { MemoryNetworkCore } from './node.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { reportDrain, type SendQueue } from '../../../base/core/transport.ts';
+import { Transmitter } from './bandwidth.ts';
+import type { MemoryNetworkCore } from './node.ts';
 
 /** A message in flight. Its content is encoded if the network has a codec. */
 export interface MemoryPacket {

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { RefusalReason } from './refusal.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { RefusalReason } from './refusal.ts';
 
 /**
  * A connection that carries bytes both ways, in order and unchanged: a socket or a WebSocket. It frames nothing and

@@ -2,7 +2,7 @@
  * On a connection, a frame identifies its channel by a one-byte number instead of by name. This file assigns those
  * numbers.
  */
-import { CodecChannel } from '../codec-port.js';
+import { CodecChannel } from '../codec-port.ts';
 
 /** The highest channel number. A number takes one byte, and 0 is reserved for control frames. */
 const MAX_NUMBER = 255;

@@ -3,22 +3,22 @@
  * itself with a hello frame. After that it is open, and carries messages. The first byte of each frame is a channel
  * number, or 0 for a control frame.
  */
-import type { Cancel } from '../../../base/core/clock.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { systemClock } from '../../../base/core/system.js';
-import { reportDrain, type DropReason, type SendQueue } from '../../../base/core/transport.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { onDeadline } from '../../../base/waiting/index.js';
-import { isChannelName } from '../port.js';
-import type { ByteStream } from './byte-stream.js';
-import type { InboundChannel } from './channel-numbers.js';
-import { FrameParser, LENGTH_BYTES } from './frame.js';
-import { Handshake, type LocalIdentity } from './handshake.js';
-import { encodeRefusal, MAX_HELLO_BYTES, type Hello } from './hello.js';
-import { Liveness } from './liveness.js';
-import type { Ticker } from './ticker.js';
-import { ConnectionRefusedError, type RefusalReason } from './refusal.js';
-import { SendBuffer } from './send-buffer.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { reportDrain, type DropReason, type SendQueue } from '../../../base/core/transport.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { onDeadline } from '../../../base/waiting/index.ts';
+import { isChannelName } from '../port.ts';
+import type { ByteStream } from './byte-stream.ts';
+import type { InboundChannel } from './channel-numbers.ts';
+import { FrameParser, LENGTH_BYTES } from './frame.ts';
+import { Handshake, type LocalIdentity } from './handshake.ts';
+import { encodeRefusal, MAX_HELLO_BYTES, type Hello } from './hello.ts';
+import { Liveness } from './liveness.ts';
+import type { Ticker } from './ticker.ts';
+import { ConnectionRefusedError, type RefusalReason } from './refusal.ts';
+import { SendBuffer } from './send-buffer.ts';
 
 /**
  * Flush after this many messages without waiting for the end of the turn, so that the peer can start on them. If all

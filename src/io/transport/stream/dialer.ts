@@ -4,11 +4,11 @@
  * beside it, one after another, in case it was lost in an outage that has ended since.
  */
 import pRetry, { type Options } from 'p-retry';
-import type { Cancel } from '../../../base/core/clock.js';
-import { systemClock } from '../../../base/core/system.js';
-import { backOffMs, holdProcess, onAbort, onDeadline, sleepInBackground } from '../../../base/waiting/index.js';
-import type { Connection } from './connection.js';
-import type { CheckedStreamOptions } from './options.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { backOffMs, holdProcess, onAbort, onDeadline, sleepInBackground } from '../../../base/waiting/index.ts';
+import type { Connection } from './connection.ts';
+import type { CheckedStreamOptions } from './options.ts';
 
 /**
  * How long a nearby peer may leave a TCP connect unanswered. TCP waits a second before it resends a SYN, so after an

@@ -1,4 +1,4 @@
-import { copyBytes } from '../../../base/core/bytes.js';
+import { copyBytes } from '../../../base/core/bytes.ts';
 
 /** The bytes of the length that precedes each frame: an unsigned 32-bit number, big-endian, not counting itself. */
 export const LENGTH_BYTES = 4;

@@ -2,8 +2,8 @@
  * The handshake that starts each connection between two nodes. The dialer is the side that connected, and the acceptor
  * is the side that listened.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { ByteStream, CertificateNames, PeerCertificate, StreamRefusal } from './byte-stream.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { ByteStream, CertificateNames, PeerCertificate, StreamRefusal } from './byte-stream.ts';
 import {
   encodeHello,
   encodeProof,
@@ -16,10 +16,10 @@ import {
   STREAM_FEATURES,
   type HandshakeFrame,
   type Hello,
-} from './hello.js';
-import { NOT_ADMITTED } from './problem.js';
-import type { Prover, Role, Transcript } from './prover.js';
-import type { RefusalReason } from './refusal.js';
+} from './hello.ts';
+import { NOT_ADMITTED } from './problem.ts';
+import type { Prover, Role, Transcript } from './prover.ts';
+import type { RefusalReason } from './refusal.ts';
 
 /** The local node's identity and credentials for a {@link Handshake}. */
 export interface LocalIdentity {

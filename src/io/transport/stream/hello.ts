@@ -1,10 +1,10 @@
 /** Encodes and parses the frames of the connection handshake. */
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import { FEATURES } from '../../../base/core/features.js';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import type { StreamRefusal } from './byte-stream.js';
-import type { RefusalReason } from './refusal.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { FEATURES } from '../../../base/core/features.ts';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import type { StreamRefusal } from './byte-stream.ts';
+import type { RefusalReason } from './refusal.ts';
 
 /** The version of the wire protocol, including the handshake. */
 export const PROTOCOL_VERSION = 1;

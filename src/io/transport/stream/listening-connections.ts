@@ -2,16 +2,16 @@
  * The connections of a transport that also listens: it limits incoming connections, and picks one connection if both
  * sides dial at once. Browsers cannot listen, and so do not load this module.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { ByteStream, StreamConnector } from './byte-stream.js';
-import type { Connection } from './connection.js';
-import type { Hello } from './hello.js';
-import type { CheckedStreamOptions } from './options.js';
-import { PeerConnections, type PeerConnectionsListener } from './peer-connections.js';
-import { keepsCurrent, resolveDialRace, type Peer } from './peer.js';
-import { SAME_ID } from './problem.js';
-import { ConnectionRefusedError } from './refusal.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { ByteStream, StreamConnector } from './byte-stream.ts';
+import type { Connection } from './connection.ts';
+import type { Hello } from './hello.ts';
+import type { CheckedStreamOptions } from './options.ts';
+import { PeerConnections, type PeerConnectionsListener } from './peer-connections.ts';
+import { keepsCurrent, resolveDialRace, type Peer } from './peer.ts';
+import { SAME_ID } from './problem.ts';
+import { ConnectionRefusedError } from './refusal.ts';
 
 interface Standby {
   readonly connection: Connection;

@@ -1,5 +1,5 @@
 /** Detects dead connections. Time is measured in ticks of a timer that all connections share, each `TICK_MS` long. */
-import { TICK_MS, type TickListener, type Ticker } from './ticker.js';
+import { TICK_MS, type TickListener, type Ticker } from './ticker.ts';
 
 /** The number of ticks without incoming data before the peer is pinged. */
 const PING_TICKS = 2;

@@ -1,7 +1,7 @@
-import { ClosedError } from '../../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { systemClock } from '../../../base/core/system.js';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import type {
   Channel,
   ChannelOptions,
@@ -9,16 +9,16 @@ import type {
   SendQueue,
   Transport,
   TransportStatus,
-} from '../../../base/core/transport.js';
-import { checkSignal, WaitingCalls, holdProcessUntil } from '../../../base/waiting/index.js';
-import { Channels } from '../channels.js';
-import type { LocalChannel, ChannelHost } from '../port.js';
-import type { StreamConnector } from './byte-stream.js';
-import { ChannelNumbers, NumberedChannel, type InboundChannel } from './channel-numbers.js';
-import { ListeningConnections } from './listening-connections.js';
-import { PeerConnections, type PeerConnectionsListener } from './peer-connections.js';
-import type { CheckedStreamOptions } from './options.js';
-import type { Peer } from './peer.js';
+} from '../../../base/core/transport.ts';
+import { checkSignal, WaitingCalls, holdProcessUntil } from '../../../base/waiting/index.ts';
+import { Channels } from '../channels.ts';
+import type { LocalChannel, ChannelHost } from '../port.ts';
+import type { StreamConnector } from './byte-stream.ts';
+import { ChannelNumbers, NumberedChannel, type InboundChannel } from './channel-numbers.ts';
+import { ListeningConnections } from './listening-connections.ts';
+import { PeerConnections, type PeerConnectionsListener } from './peer-connections.ts';
+import type { CheckedStreamOptions } from './options.ts';
+import type { Peer } from './peer.ts';
 
 /** A transport over connections that carry streams of bytes: one with each peer. */
 export interface StreamTransport extends Transport {

@@ -1,14 +1,14 @@
-import type { Codec } from '../../../base/core/codec.js';
-import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptions, defaultUpTo } from '../../../base/core/options.js';
-import { createWarnOnce, type ReportOptions, type WarnOnce } from '../../../base/core/report.js';
-import { systemRandomId } from '../../../base/core/system.js';
-import type { Codecs } from '../codec-port.js';
-import { checkAddresses, checkCodecs, checkConnectionReports, type Reports } from '../options.js';
-import type { StreamConnector } from './byte-stream.js';
-import { MAX_LABEL_LENGTH } from './hello.js';
-import { createProver, type Prover, type Secret } from './prover.js';
+import type { Codec } from '../../../base/core/codec.ts';
+import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
+import { createWarnOnce, type ReportOptions, type WarnOnce } from '../../../base/core/report.ts';
+import { systemRandomId } from '../../../base/core/system.ts';
+import type { Codecs } from '../codec-port.ts';
+import { checkAddresses, checkCodecs, checkConnectionReports, type Reports } from '../options.ts';
+import type { StreamConnector } from './byte-stream.ts';
+import { MAX_LABEL_LENGTH } from './hello.ts';
+import { createProver, type Prover, type Secret } from './prover.ts';
 
 /** The options that the TCP and WebSocket transports share. */
 export interface StreamTransportOptions extends ReportOptions {

@@ -2,24 +2,24 @@
  * Manages the connections of a TCP or WebSocket transport, and dials and redials its peers. If a peer stops responding
  * (is silent), a second connection is dialed, and replaces the first once it proves to work.
  */
-import type { Cancel } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { systemClock } from '../../../base/core/system.js';
-import type { PeerProblem } from '../../../base/core/transport.js';
-import { Counters } from '../counters.js';
-import type { ByteStream, StreamConnector } from './byte-stream.js';
-import type { InboundChannel } from './channel-numbers.js';
-import { Connection, type ConnectionOwner } from './connection.js';
-import { findCertificateMismatch, type Verdict } from './handshake.js';
-import type { Hello } from './hello.js';
-import { PATIENT_TIMEOUT_MS, type CheckedStreamOptions } from './options.js';
-import { Peer } from './peer.js';
-import { isMisconfiguration, NOT_ADMITTED, problemOfDial, problemOfRefusal, problemOfStall } from './problem.js';
-import { Ticker } from './ticker.js';
-import type { ConnectionRefusedError } from './refusal.js';
-import { LogThrottle } from './log-throttle.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import type { PeerProblem } from '../../../base/core/transport.ts';
+import { Counters } from '../counters.ts';
+import type { ByteStream, StreamConnector } from './byte-stream.ts';
+import type { InboundChannel } from './channel-numbers.ts';
+import { Connection, type ConnectionOwner } from './connection.ts';
+import { findCertificateMismatch, type Verdict } from './handshake.ts';
+import type { Hello } from './hello.ts';
+import { PATIENT_TIMEOUT_MS, type CheckedStreamOptions } from './options.ts';
+import { Peer } from './peer.ts';
+import { isMisconfiguration, NOT_ADMITTED, problemOfDial, problemOfRefusal, problemOfStall } from './problem.ts';
+import { Ticker } from './ticker.ts';
+import type { ConnectionRefusedError } from './refusal.ts';
+import { LogThrottle } from './log-throttle.ts';
 
 /**
  * How many pongs a new connection needs before it replaces a silent connection or a stalled handshake. By the

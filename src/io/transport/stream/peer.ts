@@ -2,11 +2,11 @@
  * The per-peer state of a TCP or WebSocket transport, and the rules for choosing between two connections to the same
  * peer. An incarnation is an id that changes each time the peer restarts.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { PeerProblem, PeerStatus } from '../../../base/core/transport.js';
-import type { Connection, LossCause } from './connection.js';
-import { Dialer } from './dialer.js';
-import { SAME_ID } from './problem.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { PeerProblem, PeerStatus } from '../../../base/core/transport.ts';
+import type { Connection, LossCause } from './connection.ts';
+import { Dialer } from './dialer.ts';
+import { SAME_ID } from './problem.ts';
 
 /**
  * How long the status keeps showing that two processes use the same node id. While both run, they displace each other's

@@ -1,10 +1,10 @@
 /**
  * Turns failed dials and refused connections into the problem and remedy that the transport's status shows for a peer.
  */
-import { reasonOf } from '../../../base/core/reason.js';
-import type { PeerProblem, PeerProblemReason } from '../../../base/core/transport.js';
-import type { Connection } from './connection.js';
-import type { ConnectionRefusedError, RefusalReason } from './refusal.js';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { PeerProblem, PeerProblemReason } from '../../../base/core/transport.ts';
+import type { Connection } from './connection.ts';
+import type { ConnectionRefusedError, RefusalReason } from './refusal.ts';
 
 /** What to do about each problem. */
 const REMEDIES: Readonly<Record<PeerProblemReason, string>> = {

@@ -2,9 +2,9 @@
  * Shared-secret authentication for the connection handshake. Each side proves that it knows the secret by sending an
  * HMAC (the proof) of both sides' first frames (the hellos).
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { checkSecrets, secretVariants } from '../secrets.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { checkSecrets, secretVariants } from '../secrets.ts';
 
 /** The side of a connection that a proof is for. A proof for one side is not valid for the other. */
 export type Role = 'dialer' | 'acceptor';

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../base/core/errors.js';
+import { QuorateError } from '../../../base/core/errors.ts';
 
 /** Why a connection was refused or abandoned. Counted in `status().refused` under this name. */
 export type RefusalReason =

@@ -1,4 +1,4 @@
-import { LENGTH_BYTES, writeLength } from './frame.js';
+import { LENGTH_BYTES, writeLength } from './frame.ts';
 
 const INITIAL_BYTES = 4096;
 

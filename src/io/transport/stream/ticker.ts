@@ -1,6 +1,6 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { systemClock } from '../../../base/core/system.js';
-import { onDeadline } from '../../../base/waiting/index.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { onDeadline } from '../../../base/waiting/index.ts';
 
 /** The interval between ticks, in milliseconds. */
 export const TICK_MS = 250;

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import type { Server } from 'node:net';
-import { formatAddress, parseAddress, type HostPort } from '../../../base/core/address.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber } from '../../../base/core/options.js';
+import { formatAddress, parseAddress, type HostPort } from '../../../base/core/address.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 
 /** Returns an address in canonical form. @throws InvalidOptionError naming `option` */
 export function checkAddress(option: string, address: unknown): string {

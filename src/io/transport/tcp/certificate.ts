@@ -1,8 +1,8 @@
 /** Reads node names from TLS certificates, and turns TLS errors into reasons for refusing a connection. */
 import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import type { CertificateNames, PeerCertificate, StreamRefusal } from '../stream/byte-stream.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import type { CertificateNames, PeerCertificate, StreamRefusal } from '../stream/byte-stream.ts';
 
 /** What precedes a node id in a subject alternative name that is a URI. */
 const URI_PREFIX = 'quorate:';

@@ -1,17 +1,17 @@
 import { createServer, isIP, type AddressInfo, type Server, type Socket } from 'node:net';
 import { connect as connectSecurely, createServer as createSecureServer, type Server as SecureServer } from 'node:tls';
-import { formatAddress, parseAddress, type HostPort } from '../../../base/core/address.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { ByteStream } from '../stream/byte-stream.js';
-import { checkAddress, listen } from './address.js';
-import { PendingStreams } from './pending-stream.js';
-import { refusalByTls } from './certificate.js';
-import { attemptTimeoutOption } from './dial-steps.js';
-import type { CheckedTcpOptions } from './options.js';
-import type { SecureConnector } from './secure-node.js';
-import { sharedLookup } from './shared-lookup.js';
-import { SocketStream } from './socket-stream.js';
-import type { CheckedTls } from './tls-options.js';
+import { formatAddress, parseAddress, type HostPort } from '../../../base/core/address.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { ByteStream } from '../stream/byte-stream.ts';
+import { checkAddress, listen } from './address.ts';
+import { PendingStreams } from './pending-stream.ts';
+import { refusalByTls } from './certificate.ts';
+import { attemptTimeoutOption } from './dial-steps.ts';
+import type { CheckedTcpOptions } from './options.ts';
+import type { SecureConnector } from './secure-node.ts';
+import { sharedLookup } from './shared-lookup.ts';
+import { SocketStream } from './socket-stream.ts';
+import type { CheckedTls } from './tls-options.ts';
 
 /** Dials and accepts sockets, plain or with TLS. */
 export class TcpConnector implements SecureConnector {

@@ -1,6 +1,6 @@
 import { isIP, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { ByteStreamListener } from '../stream/byte-stream.js';
+import type { ByteStreamListener } from '../stream/byte-stream.ts';
 
 const LOOKUP = 'the DNS lookup';
 

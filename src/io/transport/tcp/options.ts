@@ -1,16 +1,16 @@
-import type { HostPort } from '../../../base/core/address.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { warnOfUnsetSecret } from '../secrets.js';
+import type { HostPort } from '../../../base/core/address.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { warnOfUnsetSecret } from '../secrets.ts';
 import {
   checkStreamOptions,
   checkMilliseconds,
   STREAM_KEYS,
   type CheckedStreamOptions,
   type StreamTransportOptions,
-} from '../stream/options.js';
-import { checkAddress, checkListen } from './address.js';
-import { checkTls, type CheckedTls, type TlsOptions } from './tls-options.js';
+} from '../stream/options.ts';
+import { checkAddress, checkListen } from './address.ts';
+import { checkTls, type CheckedTls, type TlsOptions } from './tls-options.ts';
 
 /** Options of `openTcpTransport`. */
 export interface TcpTransportOptions extends StreamTransportOptions {

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import { formatAddress } from '../../../base/core/address.js';
-import type { ByteStream, ByteStreamListener, PeerCertificate, StreamRefusal } from '../stream/byte-stream.js';
+import { formatAddress } from '../../../base/core/address.ts';
+import type { ByteStream, ByteStreamListener, PeerCertificate, StreamRefusal } from '../stream/byte-stream.ts';
 
 /**
  * An accepted socket that is still doing its TLS handshake or WebSocket upgrade. It acts as a stream from the start, so

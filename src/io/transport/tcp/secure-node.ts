@@ -1,8 +1,8 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { StreamConnector } from '../stream/byte-stream.js';
-import { StreamNode, type StreamTransport } from '../stream/node.js';
-import type { CheckedStreamOptions } from '../stream/options.js';
-import { checkTls, type CheckedTls, type TlsOptions } from './tls-options.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { StreamConnector } from '../stream/byte-stream.ts';
+import { StreamNode, type StreamTransport } from '../stream/node.ts';
+import type { CheckedStreamOptions } from '../stream/options.ts';
+import { checkTls, type CheckedTls, type TlsOptions } from './tls-options.ts';
 
 /** A transport that supports TLS and can renew its certificates while it runs. */
 export interface SecureTransport extends StreamTransport {

@@ -7,9 +7,9 @@
  */
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
-import { shared } from '../../../base/core/copies.js';
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { deferred, type Deferred } from '../../../base/waiting/index.js';
+import { shared } from '../../../base/core/copies.ts';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { deferred, type Deferred } from '../../../base/waiting/index.ts';
 
 /** A lookup that takes this long to fail makes its name suspect. */
 const SLOW_FAILURE_MS = 250;

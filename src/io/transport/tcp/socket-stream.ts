@@ -1,9 +1,9 @@
 import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { formatAddress } from '../../../base/core/address.js';
-import type { ByteStream, ByteStreamListener, PeerCertificate } from '../stream/byte-stream.js';
-import { peerCertificate, refusalByTls } from './certificate.js';
-import { DialSteps } from './dial-steps.js';
+import { formatAddress } from '../../../base/core/address.ts';
+import type { ByteStream, ByteStreamListener, PeerCertificate } from '../stream/byte-stream.ts';
+import { peerCertificate, refusalByTls } from './certificate.ts';
+import { DialSteps } from './dial-steps.ts';
 
 /** The read buffer that all outgoing sockets without TLS share. */
 let sharedReadBuffer: Uint8Array | undefined;

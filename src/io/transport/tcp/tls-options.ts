@@ -1,13 +1,13 @@
 /** Validates the TLS options of the TCP and WebSocket transports, and derives client ids from certificates. */
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
-import { isBytes } from '../../../base/core/bytes.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { normalizePem } from '../../../base/core/pem.js';
-import { namesNode } from '../stream/handshake.js';
-import { namesIn } from './certificate.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { normalizePem } from '../../../base/core/pem.ts';
+import { namesNode } from '../stream/handshake.ts';
+import { namesIn } from './certificate.ts';
 
 /**
  * PEM data as a string or as bytes, in UTF-8 or UTF-16. Line breaks may be written as `\n` or as spaces, as in

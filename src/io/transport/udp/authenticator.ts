@@ -1,8 +1,8 @@
 /** Authenticates UDP datagrams with the cluster's shared secret. */
 import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
-import { systemNow } from '../../../base/core/system.js';
-import { secretVariants } from '../secrets.js';
-import { TAG_BYTES } from './datagram.js';
+import { systemNow } from '../../../base/core/system.ts';
+import { secretVariants } from '../secrets.ts';
+import { TAG_BYTES } from './datagram.ts';
 
 /**
  * A domain separation label for key derivation, so that our authentication tags are useless in another protocol that

@@ -1,6 +1,6 @@
 import type { RemoteInfo, Socket } from 'node:dgram';
-import { parseAddress } from '../../../base/core/address.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { parseAddress } from '../../../base/core/address.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
 import {
   reportDrain,
   type Channel,
@@ -9,16 +9,16 @@ import {
   type SendQueue,
   type Transport,
   type TransportStatus,
-} from '../../../base/core/transport.js';
-import { Channels } from '../channels.js';
-import { ignoreCodec, type CodecChannel } from '../codec-port.js';
-import { Counters } from '../counters.js';
-import type { LocalChannel, ChannelHost } from '../port.js';
-import type { AddressedMessage } from './datagram.js';
-import type { CheckedOptions } from './options.js';
-import { PeerTable, type UdpPeer } from './peers.js';
-import type { BoundSocket } from './socket.js';
-import type { Endpoint, AddressResolver } from './target.js';
+} from '../../../base/core/transport.ts';
+import { Channels } from '../channels.ts';
+import { ignoreCodec, type CodecChannel } from '../codec-port.ts';
+import { Counters } from '../counters.ts';
+import type { LocalChannel, ChannelHost } from '../port.ts';
+import type { AddressedMessage } from './datagram.ts';
+import type { CheckedOptions } from './options.ts';
+import { PeerTable, type UdpPeer } from './peers.ts';
+import type { BoundSocket } from './socket.ts';
+import type { Endpoint, AddressResolver } from './target.ts';
 
 /**
  * The base class of the UDP and gossip transports: the channels and peers of one node, and a socket for datagrams.

@@ -1,7 +1,7 @@
 /** The wire format of the UDP transport. The gossip transport reuses its routing fields. */
 import { isUtf8 } from 'node:buffer';
-import { isNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.js';
-import { isChannelName, MAX_CHANNEL_NAME_LENGTH } from '../port.js';
+import { isNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.ts';
+import { isChannelName, MAX_CHANNEL_NAME_LENGTH } from '../port.ts';
 
 /** The first byte of each datagram. With any other value, the format of the rest is unknown. */
 const DATAGRAM_VERSION = 1;

@@ -1,16 +1,16 @@
-import { parseAddress, type HostPort } from '../../../base/core/address.js';
-import type { Codec } from '../../../base/core/codec.js';
-import type { QuorateError } from '../../../base/core/errors.js';
-import { checkNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { LogOptions, ReportOptions } from '../../../base/core/report.js';
-import { checkClusterName } from '../cluster-name.js';
-import type { Codecs } from '../codec-port.js';
-import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.js';
-import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
-import { checkSecrets, warnOfUnsetSecret } from '../secrets.js';
-import { checkListen } from '../tcp/address.js';
-import { overhead } from './datagram.js';
+import { parseAddress, type HostPort } from '../../../base/core/address.ts';
+import type { Codec } from '../../../base/core/codec.ts';
+import type { QuorateError } from '../../../base/core/errors.ts';
+import { checkNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { LogOptions, ReportOptions } from '../../../base/core/report.ts';
+import { checkClusterName } from '../cluster-name.ts';
+import type { Codecs } from '../codec-port.ts';
+import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.ts';
+import { MAX_CHANNEL_NAME_LENGTH } from '../port.ts';
+import { checkSecrets, warnOfUnsetSecret } from '../secrets.ts';
+import { checkListen } from '../tcp/address.ts';
+import { overhead } from './datagram.ts';
 
 /** Options of `openUdpTransport`. */
 export interface UdpTransportOptions extends ReportOptions {

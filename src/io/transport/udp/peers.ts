@@ -1,8 +1,8 @@
-import { LinkedMap } from '../../../base/collections/linked-map.js';
-import { formatAddress, type HostPort } from '../../../base/core/address.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { PeerStatus } from '../../../base/core/transport.js';
-import { Target, type Endpoint, type AddressResolver } from './target.js';
+import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import { formatAddress, type HostPort } from '../../../base/core/address.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { PeerStatus } from '../../../base/core/transport.ts';
+import { Target, type Endpoint, type AddressResolver } from './target.ts';
 
 /** The transport's state for one peer. */
 export class UdpPeer {

@@ -2,11 +2,11 @@ import { createSocket, type Socket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
-import { formatAddress } from '../../../base/core/address.js';
-import { listenError } from '../tcp/address.js';
-import { SharedLookups } from '../tcp/shared-lookup.js';
-import type { CheckedOptions } from './options.js';
-import type { AddressResolver } from './target.js';
+import { formatAddress } from '../../../base/core/address.ts';
+import { listenError } from '../tcp/address.ts';
+import { SharedLookups } from '../tcp/shared-lookup.ts';
+import type { CheckedOptions } from './options.ts';
+import type { AddressResolver } from './target.ts';
 
 /** A bound UDP socket. */
 export interface BoundSocket {

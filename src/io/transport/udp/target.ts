@@ -1,7 +1,7 @@
 /** Resolves the configured host name of a UDP peer to an IP address, and keeps the result up to date. */
 import { isIPv4, isIPv6 } from 'node:net';
-import { formatAddress, type HostPort } from '../../../base/core/address.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { formatAddress, type HostPort } from '../../../base/core/address.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 
 /** Where datagrams go: an IP address in the form that the socket takes, and a port. */
 export interface Endpoint {

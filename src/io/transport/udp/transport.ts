@@ -1,12 +1,12 @@
 import type { RemoteInfo } from 'node:dgram';
-import type { DropReason, Transport } from '../../../base/core/transport.js';
-import { CodecChannel } from '../codec-port.js';
-import { Authenticator } from './authenticator.js';
-import { DatagramNode } from './datagram-node.js';
-import { encodeDatagram, parseDatagram, type Datagram } from './datagram.js';
-import { largestOverhead, type CheckedOptions } from './options.js';
-import type { UdpPeer } from './peers.js';
-import type { BoundSocket } from './socket.js';
+import type { DropReason, Transport } from '../../../base/core/transport.ts';
+import { CodecChannel } from '../codec-port.ts';
+import { Authenticator } from './authenticator.ts';
+import { DatagramNode } from './datagram-node.ts';
+import { encodeDatagram, parseDatagram, type Datagram } from './datagram.ts';
+import { largestOverhead, type CheckedOptions } from './options.ts';
+import type { UdpPeer } from './peers.ts';
+import type { BoundSocket } from './socket.ts';
 
 /** A transport over UDP, made by `openUdpTransport`. */
 export interface UdpTransport extends Transport {

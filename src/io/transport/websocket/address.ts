@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 
 /**
  * The default ping interval. Pings stop proxies from closing a WebSocket after 30 to 60 s of idle time. They also

@@ -1,9 +1,9 @@
-import { withClientId } from '../tcp/tls-options.js';
-import { Acceptor } from './node/acceptor.js';
-import { WebSocketConnector } from './node/connector.js';
-import { loadWs } from './node/load-ws.js';
-import { checkWebSocketOptions, type WebSocketNodeTransportOptions } from './node/options.js';
-import { WebSocketNode, type WebSocketTransport } from './node/transport.js';
+import { withClientId } from '../tcp/tls-options.ts';
+import { Acceptor } from './node/acceptor.ts';
+import { WebSocketConnector } from './node/connector.ts';
+import { loadWs } from './node/load-ws.ts';
+import { checkWebSocketOptions, type WebSocketNodeTransportOptions } from './node/options.ts';
+import { WebSocketNode, type WebSocketTransport } from './node/transport.ts';
 
 /**
  * Opens a WebSocket transport. It listens, unless it is a client, and starts connecting to the peers that have an

@@ -1,9 +1,9 @@
-import type { Cancel } from '../../../base/core/clock.js';
-import { isError } from '../../../base/core/reason.js';
-import { systemClock } from '../../../base/core/system.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import type { ByteStream, ByteStreamListener, StreamRefusal } from '../stream/byte-stream.js';
-import { sendInParts, MAX_MESSAGE_BYTES } from './message.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { isError } from '../../../base/core/reason.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import type { ByteStream, ByteStreamListener, StreamRefusal } from '../stream/byte-stream.ts';
+import { sendInParts, MAX_MESSAGE_BYTES } from './message.ts';
 
 /** The part of `WebSocket` that the transport uses. Browsers, Node.js 22 and the package `ws` all provide it. */
 export interface PlatformWebSocket {

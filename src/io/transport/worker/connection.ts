@@ -3,16 +3,16 @@
  * Messages are then batched into packets, which the receiver acknowledges, because ports have no backpressure of their
  * own.
  */
-import { FEATURES } from '../../../base/core/features.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { reportDrain, type DropReason, type PeerStatus } from '../../../base/core/transport.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { ConnectionRefusedError, type RefusalReason } from '../stream/refusal.js';
-import { encodeHello, findMismatch, parseHello, PROTOCOL_VERSION, type Hello } from './hello.js';
-import { openPort, type MessagePortLike, type OpenPort } from './message-port.js';
-import type { CheckedOptions } from './options.js';
-import { acknowledgement, packedBytes, PacketKind, createPacket, PacketReader, PacketWriter } from './packet.js';
+import { FEATURES } from '../../../base/core/features.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { reportDrain, type DropReason, type PeerStatus } from '../../../base/core/transport.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { ConnectionRefusedError, type RefusalReason } from '../stream/refusal.ts';
+import { encodeHello, findMismatch, parseHello, PROTOCOL_VERSION, type Hello } from './hello.ts';
+import { openPort, type MessagePortLike, type OpenPort } from './message-port.ts';
+import type { CheckedOptions } from './options.ts';
+import { acknowledgement, packedBytes, PacketKind, createPacket, PacketReader, PacketWriter } from './packet.ts';
 
 /**
  * The limit on packets in flight to a peer; further messages are batched. A few packets keep both threads busy. With

@@ -1,10 +1,10 @@
 /** The handshake of the transport over message ports, which connects worker threads. */
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { isClusterName } from '../cluster-name.js';
-import type { StreamRefusal } from '../stream/byte-stream.js';
-import { areFeatures, findIncompatibility, isPositiveInteger, MAX_HELLO_BYTES } from '../stream/hello.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { isClusterName } from '../cluster-name.ts';
+import type { StreamRefusal } from '../stream/byte-stream.ts';
+import { areFeatures, findIncompatibility, isPositiveInteger, MAX_HELLO_BYTES } from '../stream/hello.ts';
 
 /** The version of the port protocol. */
 export const PROTOCOL_VERSION = 1;

@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 
 /**
  * What the transport needs of a port: a `MessagePort`, `Worker` or `parentPort` of Node, or a `MessagePort`, `Worker`

@@ -1,12 +1,12 @@
-import type { Codec } from '../../../base/core/codec.js';
-import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
-import type { LogOptions, ReportOptions } from '../../../base/core/report.js';
-import { checkClusterName } from '../cluster-name.js';
-import type { Codecs } from '../codec-port.js';
-import { checkCodecs, checkConnectionReports, type Reports } from '../options.js';
-import { checkPort, type MessagePortLike } from './message-port.js';
+import type { Codec } from '../../../base/core/codec.ts';
+import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.ts';
+import type { LogOptions, ReportOptions } from '../../../base/core/report.ts';
+import { checkClusterName } from '../cluster-name.ts';
+import type { Codecs } from '../codec-port.ts';
+import { checkCodecs, checkConnectionReports, type Reports } from '../options.ts';
+import { checkPort, type MessagePortLike } from './message-port.ts';
 
 /** Options of `openPortTransport`. */
 export interface PortTransportOptions extends ReportOptions {

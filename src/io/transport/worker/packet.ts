@@ -1,6 +1,6 @@
 /** The packet format of the transport over message ports. */
-import { MalformedError } from '../../../base/core/errors.js';
-import { readLength, writeLength } from '../stream/frame.js';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { readLength, writeLength } from '../stream/frame.ts';
 
 /** The first byte of a packet. Each `postMessage` call carries one packet. */
 export const PacketKind = {

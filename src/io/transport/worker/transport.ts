@@ -1,7 +1,7 @@
-import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { systemClock } from '../../../base/core/system.js';
+import { ClosedError, InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import type {
   Channel,
   ChannelOptions,
@@ -9,16 +9,16 @@ import type {
   SendQueue,
   Transport,
   TransportStatus,
-} from '../../../base/core/transport.js';
-import { checkSignal, WaitingCalls } from '../../../base/waiting/index.js';
-import { Channels } from '../channels.js';
-import { CodecChannel, ignoreCodec } from '../codec-port.js';
-import { Counters } from '../counters.js';
-import type { LocalChannel, ChannelHost } from '../port.js';
-import type { ConnectionRefusedError } from '../stream/refusal.js';
-import { PortConnection, type ConnectionOwner } from './connection.js';
-import { checkPort, type MessagePortLike } from './message-port.js';
-import type { CheckedOptions } from './options.js';
+} from '../../../base/core/transport.ts';
+import { checkSignal, WaitingCalls } from '../../../base/waiting/index.ts';
+import { Channels } from '../channels.ts';
+import { CodecChannel, ignoreCodec } from '../codec-port.ts';
+import { Counters } from '../counters.ts';
+import type { LocalChannel, ChannelHost } from '../port.ts';
+import type { ConnectionRefusedError } from '../stream/refusal.ts';
+import { PortConnection, type ConnectionOwner } from './connection.ts';
+import { checkPort, type MessagePortLike } from './message-port.ts';
+import type { CheckedOptions } from './options.ts';
 
 /** A transport over message ports, made by `openPortTransport`. */
 export interface PortTransport extends Transport {

@@ -4,18 +4,18 @@
  * and the member collects their replies in `state.introductions`. The member takes part once enough replies confirm its
  * identity. `state.admitted` says that it takes part, and `state.introduced` that it needs no more replies.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { CLUSTER_ID_KEY } from '../../log/cluster-id.js';
-import { JOINED_IDENTITY } from '../../log/identity-announcer.js';
-import { registerIdentity, recordIntroductionReply } from '../admission.js';
-import { decodeJoinPosition, encodeJoinPosition, recordJoinPosition, type Position } from '../joining.js';
-import { memberIdsIn, voterIdsIn } from './configuration.js';
-import { hardState, output, saveHardState, send, write, type Server } from './context.js';
-import type { Identity, Introduced, LeaderLogRecord } from './entry.js';
-import type { Introduction, IntroductionReply } from './messages.js';
-import { peerOf, reachedByQuorum } from './progress.js';
-import { becomeFollower, memberIds, resetElectionTimer, voterIds } from './roles.js';
-import { configurationAt, configurationIndex, currentConfiguration, type LeaderLogState } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { CLUSTER_ID_KEY } from '../../log/cluster-id.ts';
+import { JOINED_IDENTITY } from '../../log/identity-announcer.ts';
+import { registerIdentity, recordIntroductionReply } from '../admission.ts';
+import { decodeJoinPosition, encodeJoinPosition, recordJoinPosition, type Position } from '../joining.ts';
+import { memberIdsIn, voterIdsIn } from './configuration.ts';
+import { hardState, output, saveHardState, send, write, type Server } from './context.ts';
+import type { Identity, Introduced, LeaderLogRecord } from './entry.ts';
+import type { Introduction, IntroductionReply } from './messages.ts';
+import { peerOf, reachedByQuorum } from './progress.ts';
+import { becomeFollower, memberIds, resetElectionTimer, voterIds } from './roles.ts';
+import { configurationAt, configurationIndex, currentConfiguration, type LeaderLogState } from './state.ts';
 
 /**
  * How many other members must store a member's identity before that member takes part. Any two groups of this size

@@ -3,16 +3,16 @@
  * which replaces the earlier records. Records that must survive that, such as the term and vote, are rewritten with the
  * checkpoint (its `carry`).
  */
-import { firstToKeep } from '../../log/compaction.js';
-import { ApplyRules } from '../applying.js';
-import { checkpointRecords } from './admission.js';
-import { settleBacklog } from './backlog.js';
-import type { LeaderLogCommand } from './commands.js';
-import { output, saveHardState, type Server } from './context.js';
-import type { Entry } from './entry.js';
-import { compact, firstIndexInMemory, sliceEntries, termAt } from './log.js';
-import { isRecentlyActive } from './progress.js';
-import { configurationAt } from './state.js';
+import { firstToKeep } from '../../log/compaction.ts';
+import { ApplyRules } from '../applying.ts';
+import { checkpointRecords } from './admission.ts';
+import { settleBacklog } from './backlog.ts';
+import type { LeaderLogCommand } from './commands.ts';
+import { output, saveHardState, type Server } from './context.ts';
+import type { Entry } from './entry.ts';
+import { compact, firstIndexInMemory, sliceEntries, termAt } from './log.ts';
+import { isRecentlyActive } from './progress.ts';
+import { configurationAt } from './state.ts';
 
 /** The highest index that the state machine may apply. */
 export function appliableIndex(server: Server): number {

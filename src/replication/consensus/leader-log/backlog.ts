@@ -1,7 +1,7 @@
-import { output, type Server } from './context.js';
-import { entryBytes, type Entry } from './entry.js';
-import { entryAt, evict, evictIfOverLimit } from './log.js';
-import type { LeaderLogState } from './state.js';
+import { output, type Server } from './context.ts';
+import { entryBytes, type Entry } from './entry.ts';
+import { entryAt, evict, evictIfOverLimit } from './log.ts';
+import type { LeaderLogState } from './state.ts';
 
 /*
  * The backlog is the size of the leader's own entries that are not settled. An entry is settled once it is committed,

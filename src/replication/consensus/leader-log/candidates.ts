@@ -1,12 +1,12 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { VoteResult } from '../../../base/quorum/decide.js';
-import { isBeforeJoining } from '../joining.js';
-import { reachedIn, voterIdsIn } from './configuration.js';
-import type { Server } from './context.js';
-import { diskStalled } from './durability.js';
-import { lastTerm } from './log.js';
-import { isVoter, mayCampaign, memberIds, voterIds } from './roles.js';
-import { configurationBefore, configurationIndex, currentConfiguration, type LeaderLogState } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { VoteResult } from '../../../base/quorum/decide.ts';
+import { isBeforeJoining } from '../joining.ts';
+import { reachedIn, voterIdsIn } from './configuration.ts';
+import type { Server } from './context.ts';
+import { diskStalled } from './durability.ts';
+import { lastTerm } from './log.ts';
+import { isVoter, mayCampaign, memberIds, voterIds } from './roles.ts';
+import { configurationBefore, configurationIndex, currentConfiguration, type LeaderLogState } from './state.ts';
 
 /* Which servers may lead, and which may vote: the rules that the elections of all protocols share. */
 

@@ -2,13 +2,13 @@
  * Moves snapshots in and out of the journal, which stores them as checkpoints. The leader reads its checkpoint in
  * chunks, and a follower writes the chunks that it receives.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import type { Journal } from '../../../base/core/journal.js';
-import { checkpoint } from '../../../io/driver/checkpoint.js';
-import type { LeaderLogOutput } from './commands.js';
-import type { ProtocolName } from './protocol.js';
-import { encodeRecords, snapshotHeader } from './record-codec.js';
-import type { SnapshotHeader } from './state.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { Journal } from '../../../base/core/journal.ts';
+import { checkpoint } from '../../../io/driver/checkpoint.ts';
+import type { LeaderLogOutput } from './commands.ts';
+import type { ProtocolName } from './protocol.ts';
+import { encodeRecords, snapshotHeader } from './record-codec.ts';
+import type { SnapshotHeader } from './state.ts';
 
 /** How much of a checkpoint is read from the journal at a time, in bytes. */
 const READ_BYTES = 256 * 1024;

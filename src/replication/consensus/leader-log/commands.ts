@@ -2,11 +2,11 @@
  * The interface between the consensus machine, which does no I/O, and its host, the node that owns the journal, the
  * transport and the application's state machine.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { LogMachineCommand, LogMachineOutput } from '../../log/log-machine.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { LogMachineCommand, LogMachineOutput } from '../../log/log-machine.ts';
 
-export type { Refusal } from '../../log/log-machine.js';
-import type { Configuration, Entry, LeaderLogRecord, Member } from './entry.js';
+export type { Refusal } from '../../log/log-machine.ts';
+import type { Configuration, Entry, LeaderLogRecord, Member } from './entry.ts';
 
 /**
  * An ordering condition for a proposal: the machine refuses the proposal unless it directly follows the previous

@@ -1,7 +1,7 @@
-import { commitMarker } from '../../log/markers.js';
-import type { Introduced } from './entry.js';
-import { termAt } from './log.js';
-import type { LeaderLogState } from './state.js';
+import { commitMarker } from '../../log/markers.ts';
+import type { Introduced } from './entry.ts';
+import { termAt } from './log.ts';
+import type { LeaderLogState } from './state.ts';
 
 /*
  * A node records its commit index in the journal as a commit marker, so that even after a restart it can refuse a

@@ -2,11 +2,11 @@
  * Helpers for a cluster's configuration: its voters, its learners and, during a membership change, its previous
  * (`outgoing`) voters.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { majorityOf, reachedByMajority } from '../../../base/quorum/majority.js';
-import { and, type QuorumSystem } from '../../../base/quorum/system.js';
-import { idsOf, inOrder } from '../../../io/driver/members.js';
-import type { Configuration, Member } from './entry.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { majorityOf, reachedByMajority } from '../../../base/quorum/majority.ts';
+import { and, type QuorumSystem } from '../../../base/quorum/system.ts';
+import { idsOf, inOrder } from '../../../io/driver/members.ts';
+import type { Configuration, Member } from './entry.ts';
 
 /**
  * Builds a configuration from these voters and learners, in canonical order.

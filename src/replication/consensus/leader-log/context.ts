@@ -1,13 +1,13 @@
-import { addEffect, NOTHING } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { PendingEffects } from '../turn.js';
-import type { LeaderLogOutput } from './commands.js';
-import type { Entry, HardState, LeaderLogRecord } from './entry.js';
-import { appendEntry } from './log.js';
-import type { InstallSnapshot, LeaderLogMessage } from './messages.js';
-import type { ResolvedLeaderLogOptions } from './options.js';
-import type { Protocol } from './protocol.js';
-import { currentConfiguration, trackConfiguration, type LeaderLogState } from './state.js';
+import { addEffect, NOTHING } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { PendingEffects } from '../turn.ts';
+import type { LeaderLogOutput } from './commands.ts';
+import type { Entry, HardState, LeaderLogRecord } from './entry.ts';
+import { appendEntry } from './log.ts';
+import type { InstallSnapshot, LeaderLogMessage } from './messages.ts';
+import type { ResolvedLeaderLogOptions } from './options.ts';
+import type { Protocol } from './protocol.ts';
+import { currentConfiguration, trackConfiguration, type LeaderLogState } from './state.ts';
 
 /**
  * The context passed to every function of the consensus protocol: one server's protocol hooks, options and state, and

@@ -1,6 +1,6 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import type { RequestContext } from '../../../io/requests/serve.js';
-import { proposalLostError } from '../../log/log-errors.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { RequestContext } from '../../../io/requests/serve.ts';
+import { proposalLostError } from '../../log/log-errors.ts';
 
 /** The minimum number of recent proposals whose ids are tracked individually. */
 const DEDUP_WINDOW = 16_384;

@@ -2,10 +2,10 @@
  * Tracks how much of the log is durable. Writes are numbered in order. `state.unstored` is the queue of pending
  * batches, each with its write number and last log index.
  */
-import { settleBacklog } from './backlog.js';
-import type { Server } from './context.js';
-import { voterIds } from './roles.js';
-import type { LeaderLogState } from './state.js';
+import { settleBacklog } from './backlog.ts';
+import type { Server } from './context.ts';
+import { voterIds } from './roles.ts';
+import type { LeaderLogState } from './state.ts';
 
 /** The number of the write that makes the log durable up to `index`; 0 if the log is already durable that far. */
 export function durableAfter(state: LeaderLogState, index: number): number {

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Member } from '../../../io/driver/members.js';
-import { ENTRY_OVERHEAD_BYTES, payloadBytes } from '../entry-size.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Member } from '../../../io/driver/members.ts';
+import { ENTRY_OVERHEAD_BYTES, payloadBytes } from '../entry-size.ts';
 
 export type { Member };
 

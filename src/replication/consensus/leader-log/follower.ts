@@ -2,17 +2,17 @@
  * The follower's side of log replication. Figures and sections refer to the Raft paper. An append with `round > 0` is a
  * heartbeat. A turn is a batch of inputs whose effects are emitted together.
  */
-import { assertInvariant } from '../../../base/core/invariant.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { recordJoinPosition } from '../joining.js';
-import { appendToLog, send, emitConfiguration, write, type Acknowledgement, type Server } from './context.js';
-import { durableAfter, dropUnstoredFrom } from './durability.js';
-import { firstIndexOfTerm, termAt } from './log.js';
-import type { AppendEntries } from './messages.js';
-import { reads } from './reads.js';
-import { recordLeaderContact } from './roles.js';
-import { abandonInstall } from './snapshot-receiving.js';
-import { configurationIndex, containsEntry, truncateLog } from './state.js';
+import { assertInvariant } from '../../../base/core/invariant.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { recordJoinPosition } from '../joining.ts';
+import { appendToLog, send, emitConfiguration, write, type Acknowledgement, type Server } from './context.ts';
+import { durableAfter, dropUnstoredFrom } from './durability.ts';
+import { firstIndexOfTerm, termAt } from './log.ts';
+import type { AppendEntries } from './messages.ts';
+import { reads } from './reads.ts';
+import { recordLeaderContact } from './roles.ts';
+import { abandonInstall } from './snapshot-receiving.ts';
+import { configurationIndex, containsEntry, truncateLog } from './state.ts';
 
 /**
  * AppendEntries RPC, receiver, rules 2 to 5 (figure 2). The caller has checked rule 1 (the term). A heartbeat also

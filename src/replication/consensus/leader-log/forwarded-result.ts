@@ -2,10 +2,10 @@
  * The leader's result in its reply to a forwarded proposal. A follower normally uses its own result, and needs this
  * copy only if it never applies the entry itself, as when the entry arrives inside a snapshot.
  */
-import { sizeOf } from '../../../base/codec/plain-size.js';
-import { packBuffers, unpackBuffers, type TypePaths } from '../../../base/codec/value-types.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { copyData } from '../../../base/core/copy-data.js';
+import { sizeOf } from '../../../base/codec/plain-size.ts';
+import { packBuffers, unpackBuffers, type TypePaths } from '../../../base/codec/value-types.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { copyData } from '../../../base/core/copy-data.ts';
 
 /** The copy is rarely used, so a larger result is not worth its bandwidth. */
 const MAX_RESULT_BYTES = 1024;

@@ -3,14 +3,14 @@
  * its entry is appended, and with a reply when the leader has applied it. Both travel in batches, so that thousands of
  * answers do not fill the send queue.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isCount } from '../../../base/core/parsing.js';
-import { trySend, type Channel, type ChannelListener, type DropReason } from '../../../base/core/transport.js';
-import type { Envelope } from '../../../io/requests/request-envelope.js';
-import type { Position } from '../joining.js';
-import { PositionedBody } from './forwarding-channel.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isCount } from '../../../base/core/parsing.ts';
+import { trySend, type Channel, type ChannelListener, type DropReason } from '../../../base/core/transport.ts';
+import type { Envelope } from '../../../io/requests/request-envelope.ts';
+import type { Position } from '../joining.ts';
+import { PositionedBody } from './forwarding-channel.ts';
 
 /** A reply to a follower that understands batches. */
 export class BatchedBody extends PositionedBody {}

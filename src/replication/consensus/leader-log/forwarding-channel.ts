@@ -1,6 +1,6 @@
 /** Adds log positions to the messages with which a follower forwards a proposal to the leader, and to their replies. */
-import { isCount } from '../../../base/core/parsing.js';
-import { trySend, type Channel } from '../../../base/core/transport.js';
+import { isCount } from '../../../base/core/parsing.ts';
+import { trySend, type Channel } from '../../../base/core/transport.ts';
 
 /**
  * A body with a log position. A reply has the entry's term and index. A request has the leader's term, and as its index

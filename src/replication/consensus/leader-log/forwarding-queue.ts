@@ -1,16 +1,16 @@
-import { LinkedMap } from '../../../base/collections/linked-map.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { ClosedError, isQuorateError, OverloadedError, TimeoutError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { openCall, type OpenCall } from '../../../io/requests/open-calls.js';
-import { RequestError } from '../../../io/requests/request.js';
-import { NotLeaderError } from '../../log/log-errors.js';
-import { PositionedBody } from './forwarding-channel.js';
-import { ForwardingWindow, type Mark } from './forwarding-window.js';
-import type { Forwarding, OnReceipt } from './forwarding.js';
-import type { ResolvedNodeOptions } from './node/options.js';
-import type { LeaderLogState } from './state.js';
+import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { ClosedError, isQuorateError, OverloadedError, TimeoutError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { openCall, type OpenCall } from '../../../io/requests/open-calls.ts';
+import { RequestError } from '../../../io/requests/request.ts';
+import { NotLeaderError } from '../../log/log-errors.ts';
+import { PositionedBody } from './forwarding-channel.ts';
+import { ForwardingWindow, type Mark } from './forwarding-window.ts';
+import type { Forwarding, OnReceipt } from './forwarding.ts';
+import type { ResolvedNodeOptions } from './node/options.ts';
+import type { LeaderLogState } from './state.ts';
 
 /** The limit on the waiting commands, unless `maxUncommittedBytes` is higher: four times a default send queue. */
 const MAX_WAITING_BYTES = 64 * 1024 * 1024;

@@ -1,4 +1,4 @@
-import type { ResolvedLeaderLogOptions } from './options.js';
+import type { ResolvedLeaderLogOptions } from './options.ts';
 
 /** A request counts as this many bytes more than its command, so that the window also limits the number of requests. */
 const REQUEST_BYTES = 256;

@@ -1,22 +1,22 @@
-import { isBytes } from '../../../base/core/bytes.js';
-import { isQuorateError, MalformedError, OverloadedError, type QuorateError } from '../../../base/core/errors.js';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import type { DropReason } from '../../../base/core/transport.js';
-import { groupChannelName } from '../../../io/driver/group.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { openRequests, RequestError, type RequestOptions, type Requests } from '../../../io/requests/request.js';
-import type { RequestContext } from '../../../io/requests/serve.js';
-import { restrictToOwnCluster } from '../../log/cluster-requests.js';
-import { NotLeaderError } from '../../log/log-errors.js';
-import type { OnAppended } from '../../log/proposals.js';
-import { throwForRemoteCaller } from '../../log/state-machine.js';
-import type { Position } from '../joining.js';
-import { DuplicateFilter } from './duplicate-filter.js';
-import { packResult } from './forwarded-result.js';
-import { AnswerChannel, BatchedBody } from './forwarding-answers.js';
-import { PositionedBody, withPositions } from './forwarding-channel.js';
-import type { BlockedCallers } from './node/blocked-callers.js';
-import type { ResolvedNodeOptions } from './node/options.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { isQuorateError, MalformedError, OverloadedError, type QuorateError } from '../../../base/core/errors.ts';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import type { DropReason } from '../../../base/core/transport.ts';
+import { groupChannelName } from '../../../io/driver/group.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { openRequests, RequestError, type RequestOptions, type Requests } from '../../../io/requests/request.ts';
+import type { RequestContext } from '../../../io/requests/serve.ts';
+import { restrictToOwnCluster } from '../../log/cluster-requests.ts';
+import { NotLeaderError } from '../../log/log-errors.ts';
+import type { OnAppended } from '../../log/proposals.ts';
+import { throwForRemoteCaller } from '../../log/state-machine.ts';
+import type { Position } from '../joining.ts';
+import { DuplicateFilter } from './duplicate-filter.ts';
+import { packResult } from './forwarded-result.ts';
+import { AnswerChannel, BatchedBody } from './forwarding-answers.ts';
+import { PositionedBody, withPositions } from './forwarding-channel.ts';
+import type { BlockedCallers } from './node/blocked-callers.ts';
+import type { ResolvedNodeOptions } from './node/options.ts';
 
 /** The node's methods that {@link Forwarding} calls on behalf of other servers. */
 export interface ForwardingHost {

@@ -1,21 +1,21 @@
-import type { Journal } from '../../../base/core/journal.js';
-import { createWarnOnce, type LogOptions } from '../../../base/core/report.js';
-import { applyError } from '../../log/log-errors.js';
-import { indexAfterRestore } from '../../log/restored-index.js';
-import { copiedChunks, takeSnapshot } from '../../log/snapshot-contract.js';
-import { applyTo, requireResults, type CommittedCommand, type StateMachine } from '../../log/state-machine.js';
-import { withHeader } from './checkpoints.js';
-import type { Identity, LeaderLogRecord } from './entry.js';
-import { lastTerm } from './log.js';
-import type { ProtocolName } from './protocol.js';
-import { decodeEntry, encodeRecords } from './record-codec.js';
+import type { Journal } from '../../../base/core/journal.ts';
+import { createWarnOnce, type LogOptions } from '../../../base/core/report.ts';
+import { applyError } from '../../log/log-errors.ts';
+import { indexAfterRestore } from '../../log/restored-index.ts';
+import { copiedChunks, takeSnapshot } from '../../log/snapshot-contract.ts';
+import { applyTo, requireResults, type CommittedCommand, type StateMachine } from '../../log/state-machine.ts';
+import { withHeader } from './checkpoints.ts';
+import type { Identity, LeaderLogRecord } from './entry.ts';
+import { lastTerm } from './log.ts';
+import type { ProtocolName } from './protocol.ts';
+import { decodeEntry, encodeRecords } from './record-codec.ts';
 import {
   configurationIndex,
   currentConfiguration,
   inconsistentJournalError,
   replaySnapshot,
   type LeaderLogState,
-} from './state.js';
+} from './state.ts';
 
 /*
  * Skips log indexes after a restore from a backup. The old cluster kept running after the backup, and used indexes that

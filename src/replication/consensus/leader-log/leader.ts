@@ -1,10 +1,10 @@
-import { resetBacklog } from './backlog.js';
-import type { Server } from './context.js';
-import { neverHadCommands } from './log.js';
-import { reachedByQuorum, syncPeers } from './progress.js';
-import { appendAsLeader } from './replication.js';
-import { becomeFollower } from './roles.js';
-import { transferTimeout } from './transfer.js';
+import { resetBacklog } from './backlog.ts';
+import type { Server } from './context.ts';
+import { neverHadCommands } from './log.ts';
+import { reachedByQuorum, syncPeers } from './progress.ts';
+import { appendAsLeader } from './replication.ts';
+import { becomeFollower } from './roles.ts';
+import { transferTimeout } from './transfer.ts';
 
 /** Makes the winner of an election the leader, which announces itself at once (Raft paper, figure 2, section 8). */
 export function becomeLeader(server: Server): void {

@@ -1,5 +1,5 @@
-import { assertInvariant } from '../../../base/core/invariant.js';
-import { entryBytes, entriesBytes, type Entry } from './entry.js';
+import { assertInvariant } from '../../../base/core/invariant.ts';
+import { entryBytes, entriesBytes, type Entry } from './entry.ts';
 
 /**
  * The log as a machine sees it. Plain data.

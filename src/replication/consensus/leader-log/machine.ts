@@ -1,16 +1,16 @@
-import { assertInvariant } from '../../../base/core/invariant.js';
-import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
-import { takeEffects, dispatchInput, type TurnRules } from '../turn.js';
-import type { LeaderLogCommand, LeaderLogOutput } from './commands.js';
-import { newTurn, output, type Server } from './context.js';
-import { handleStored } from './durability.js';
-import type { LeaderLogRecord } from './entry.js';
-import type { LeaderLogMessage } from './messages.js';
-import type { ResolvedLeaderLogOptions } from './options.js';
-import type { Protocol } from './protocol.js';
-import { takeReordered } from './reorder-buffer.js';
-import { finishTurn, peerChanged, receive, runCommand, wake } from './rules.js';
-import type { LeaderLogState } from './state.js';
+import { assertInvariant } from '../../../base/core/invariant.ts';
+import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.ts';
+import { takeEffects, dispatchInput, type TurnRules } from '../turn.ts';
+import type { LeaderLogCommand, LeaderLogOutput } from './commands.ts';
+import { newTurn, output, type Server } from './context.ts';
+import { handleStored } from './durability.ts';
+import type { LeaderLogRecord } from './entry.ts';
+import type { LeaderLogMessage } from './messages.ts';
+import type { ResolvedLeaderLogOptions } from './options.ts';
+import type { Protocol } from './protocol.ts';
+import { takeReordered } from './reorder-buffer.ts';
+import { finishTurn, peerChanged, receive, runCommand, wake } from './rules.ts';
+import type { LeaderLogState } from './state.ts';
 
 /** The handler for each kind of input. A turn is the batch of inputs between two calls of `take`. */
 const RULES: TurnRules<Server, LeaderLogMessage, LeaderLogCommand> = {

@@ -1,19 +1,19 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isQuorum } from '../../../base/quorum/decide.js';
-import { idsOf } from '../../../io/driver/members.js';
-import { existedAtJoin } from '../joining.js';
-import { isReachable, nextMembers, targetOf, type Membership } from '../../log/membership.js';
-import type { MembershipChange } from '../../log/replicated-log.js';
-import { configurationOf, isJoint, memberIdsIn, quorumIn } from './configuration.js';
-import { output, send, type Server } from './context.js';
-import type { Configuration } from './entry.js';
-import { termAt } from './log.js';
-import type { Removed } from './messages.js';
-import { isRecentlyActive, peerOf, syncPeers } from './progress.js';
-import { appendAsLeader } from './replication.js';
-import { becomeFollower, isVoter, memberIds, refuse } from './roles.js';
-import { configurationIndex, currentConfiguration, type PendingChange } from './state.js';
-import { bestSuccessor } from './transfer.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isQuorum } from '../../../base/quorum/decide.ts';
+import { idsOf } from '../../../io/driver/members.ts';
+import { existedAtJoin } from '../joining.ts';
+import { isReachable, nextMembers, targetOf, type Membership } from '../../log/membership.ts';
+import type { MembershipChange } from '../../log/replicated-log.ts';
+import { configurationOf, isJoint, memberIdsIn, quorumIn } from './configuration.ts';
+import { output, send, type Server } from './context.ts';
+import type { Configuration } from './entry.ts';
+import { termAt } from './log.ts';
+import type { Removed } from './messages.ts';
+import { isRecentlyActive, peerOf, syncPeers } from './progress.ts';
+import { appendAsLeader } from './replication.ts';
+import { becomeFollower, isVoter, memberIds, refuse } from './roles.ts';
+import { configurationIndex, currentConfiguration, type PendingChange } from './state.ts';
+import { bestSuccessor } from './transfer.ts';
 
 /*
  * Cluster membership changes (Raft paper, section 6; Raft thesis, chapter 4). A configuration takes effect as soon as

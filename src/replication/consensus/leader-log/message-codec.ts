@@ -1,8 +1,8 @@
-import type { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
-import type { Codec } from '../../../base/core/codec.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import { decodeEntryData, encodeEntryData, kindOfEntry, LogCodec, typeOfEntry } from '../log-codec.js';
-import type { AppendEntries, AppendEntriesReply, LeaderLogMessage } from './messages.js';
+import type { ByteReader, ByteWriter } from '../../../base/codec/bytes.ts';
+import type { Codec } from '../../../base/core/codec.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { decodeEntryData, encodeEntryData, kindOfEntry, LogCodec, typeOfEntry } from '../log-codec.ts';
+import type { AppendEntries, AppendEntriesReply, LeaderLogMessage } from './messages.ts';
 
 /*
  * The messages that replicate entries have their own binary format. Numbers are float64, big endian, so that decoding

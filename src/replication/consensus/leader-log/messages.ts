@@ -2,8 +2,8 @@
  * The replication messages that Raft, Zab and primary-backup share. Figures refer to the Raft paper, and "thesis" to
  * Diego Ongaro's dissertation.
  */
-import type { Introduction, IntroductionReply } from '../admission.js';
-import type { Configuration, Entry } from './entry.js';
+import type { Introduction, IntroductionReply } from '../admission.ts';
+import type { Configuration, Entry } from './entry.ts';
 
 export type { Introduction, IntroductionReply };
 

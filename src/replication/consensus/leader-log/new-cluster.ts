@@ -2,25 +2,25 @@
  * Disaster recovery: builds the journal of each member of a new cluster from the backup of one old member. A journal
  * can hold several logs, called groups.
  */
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { Journal, JournalRecord } from '../../../base/core/journal.js';
-import type { FixedMembers } from '../../../base/core/members.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { isError } from '../../../base/core/reason.js';
-import { newIdentity } from '../../../io/driver/group.js';
-import { checkMembers } from '../../../io/driver/members.js';
-import { refuseEncrypted, refuseEncryptedChunks } from '../../../io/driver/replay-group.js';
-import { CLUSTER_ID_KEY } from '../../log/cluster-id.js';
-import { introductionsNeeded } from './admission.js';
-import { withHeader } from './checkpoints.js';
-import { configurationOf } from './configuration.js';
-import type { Configuration, LeaderLogRecord } from './entry.js';
-import { resolveLeaderLogOptions, type LeaderLogOptions } from './options.js';
-import type { ProtocolName } from './protocol.js';
-import { decodeRecord, encodeRecord, protocolOf, snapshotHeader } from './record-codec.js';
-import { checkLogEnd } from './recovery.js';
-import { blankState, replay, replaySnapshot, type LeaderLogState } from './state.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { Journal, JournalRecord } from '../../../base/core/journal.ts';
+import type { FixedMembers } from '../../../base/core/members.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { isError } from '../../../base/core/reason.ts';
+import { newIdentity } from '../../../io/driver/group.ts';
+import { checkMembers } from '../../../io/driver/members.ts';
+import { refuseEncrypted, refuseEncryptedChunks } from '../../../io/driver/replay-group.ts';
+import { CLUSTER_ID_KEY } from '../../log/cluster-id.ts';
+import { introductionsNeeded } from './admission.ts';
+import { withHeader } from './checkpoints.ts';
+import { configurationOf } from './configuration.ts';
+import type { Configuration, LeaderLogRecord } from './entry.ts';
+import { resolveLeaderLogOptions, type LeaderLogOptions } from './options.ts';
+import type { ProtocolName } from './protocol.ts';
+import { decodeRecord, encodeRecord, protocolOf, snapshotHeader } from './record-codec.ts';
+import { checkLogEnd } from './recovery.ts';
+import { blankState, replay, replaySnapshot, type LeaderLogState } from './state.ts';
 
 /** Records are appended to the target journal in batches of about this many bytes. */
 const BATCH_BYTES = 1024 * 1024;

@@ -1,11 +1,11 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 import {
   FRACTION,
   resolveLogMachineOptions,
   type OptionRanges,
   type LogMachineOptions,
-} from '../../log/log-machine-options.js';
-import { MAX_INFLIGHT_BYTES } from '../send-window.js';
+} from '../../log/log-machine-options.ts';
+import { MAX_INFLIGHT_BYTES } from '../send-window.ts';
 
 /** The options that the machines of Raft, Zab and primary-backup share. */
 export interface LeaderLogOptions extends LogMachineOptions {

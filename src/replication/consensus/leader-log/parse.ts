@@ -1,11 +1,11 @@
 /** Validates the messages that arrive from other servers, before the protocol sees them. */
-import { isBytes } from '../../../base/core/bytes.js';
-import { isCount } from '../../../base/core/parsing.js';
-import { parseMembers } from '../../../io/driver/members.js';
-import { bytes, count, identity, parseKind, parseList, bool, type ParsersByType } from '../fields.js';
-import { parseMembership } from '../../log/membership.js';
-import { areConsecutive, type Configuration, type Entry } from './entry.js';
-import type { AppendEntries, AppendEntriesReply, InstallSnapshotReply, LeaderLogMessage } from './messages.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { isCount } from '../../../base/core/parsing.ts';
+import { parseMembers } from '../../../io/driver/members.ts';
+import { bytes, count, identity, parseKind, parseList, bool, type ParsersByType } from '../fields.ts';
+import { parseMembership } from '../../log/membership.ts';
+import { areConsecutive, type Configuration, type Entry } from './entry.ts';
+import type { AppendEntries, AppendEntriesReply, InstallSnapshotReply, LeaderLogMessage } from './messages.ts';
 
 /** The most entries that one message may carry. This library's senders stay far below the limit. */
 const MAX_ENTRIES = 1 << 20;

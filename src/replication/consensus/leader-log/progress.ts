@@ -2,12 +2,12 @@
  * The leader's record of each follower's replication progress. The leader first probes a follower, one append at a
  * time, to find where their logs match. Then it pipelines appends, up to the in-flight limits.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { newWindow } from '../send-window.js';
-import { memberIdsIn, reachedIn } from './configuration.js';
-import type { Server } from './context.js';
-import type { ResolvedLeaderLogOptions } from './options.js';
-import { configurationBefore, currentConfiguration, type PeerState } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { newWindow } from '../send-window.ts';
+import { memberIdsIn, reachedIn } from './configuration.ts';
+import type { Server } from './context.ts';
+import type { ResolvedLeaderLogOptions } from './options.ts';
+import { configurationBefore, currentConfiguration, type PeerState } from './state.ts';
 
 /**
  * The initial replication state for a follower. A new leader assumes that the follower's log matches its own, until the

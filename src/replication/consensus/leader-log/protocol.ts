@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Server } from './context.js';
-import type { Configuration } from './entry.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Server } from './context.ts';
+import type { Configuration } from './entry.ts';
 
 /*
  * Raft, Zab and primary-backup share the replicated log in this folder. Each term has at most one leader, which has

@@ -1,9 +1,9 @@
-import { leaseHolds } from '../lease.js';
-import { ReadRules } from '../reads.js';
-import { output, send, type Server } from './context.js';
-import { reachedByQuorum } from './progress.js';
-import { startRound } from './replication.js';
-import { refuse } from './roles.js';
+import { leaseHolds } from '../lease.ts';
+import { ReadRules } from '../reads.ts';
+import { output, send, type Server } from './context.ts';
+import { reachedByQuorum } from './progress.ts';
+import { startRound } from './replication.ts';
+import { refuse } from './roles.ts';
 
 /**
  * Linearizable reads that bypass the log (Raft paper, section 8; Raft thesis, sections 6.4 and 6.4.1). The leader

@@ -1,18 +1,18 @@
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { allocateBytes } from '../../../base/core/bytes.js';
-import type { Codec } from '../../../base/core/codec.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import type { JournalRecord } from '../../../base/core/journal.js';
-import { isNodeId } from '../../../base/core/node-id.js';
-import { isIdentity } from '../../../base/core/parsing.js';
-import { count, parseFields } from '../fields.js';
-import { parseHistoryField } from '../history.js';
-import { decodeEntryData, encodeEntryData, kindOfEntry, typeOfEntry } from '../log-codec.js';
-import { HeaderCodec } from '../../log/snapshot-header.js';
-import { isEntry, type Entry, type LeaderLogRecord } from './entry.js';
-import { parseConfiguration } from './parse.js';
-import { PROTOCOLS, type ProtocolName } from './protocol.js';
-import type { SnapshotHeader } from './state.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { allocateBytes } from '../../../base/core/bytes.ts';
+import type { Codec } from '../../../base/core/codec.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import type { JournalRecord } from '../../../base/core/journal.ts';
+import { isNodeId } from '../../../base/core/node-id.ts';
+import { isIdentity } from '../../../base/core/parsing.ts';
+import { count, parseFields } from '../fields.ts';
+import { parseHistoryField } from '../history.ts';
+import { decodeEntryData, encodeEntryData, kindOfEntry, typeOfEntry } from '../log-codec.ts';
+import { HeaderCodec } from '../../log/snapshot-header.ts';
+import { isEntry, type Entry, type LeaderLogRecord } from './entry.ts';
+import { parseConfiguration } from './parse.ts';
+import { PROTOCOLS, type ProtocolName } from './protocol.ts';
+import type { SnapshotHeader } from './state.ts';
 
 /*
  * The binary format of the log's journal records. A record has one byte for its kind, eight bytes for its term (a

@@ -1,16 +1,16 @@
-import type { Journal } from '../../../base/core/journal.js';
-import { requireJournalOwner } from '../../../io/driver/group.js';
-import type { BootstrapOptions } from '../../log/log-options.js';
-import { otherProtocolError, recoverOwnLog } from '../own-journal.js';
-import { introductionsNeeded } from './admission.js';
-import { restoreCommitMarker } from './commit-marker.js';
-import { configurationOf } from './configuration.js';
-import type { Identity, LeaderLogRecord } from './entry.js';
-import { jumpAfterRestore } from './index-jump.js';
-import type { ResolvedNodeOptions } from './node/options.js';
-import type { ProtocolName } from './protocol.js';
-import { decodeRecord, encodeRecords, protocolOf, snapshotHeader } from './record-codec.js';
-import { inconsistentJournalError, replay, replaySnapshot, type LeaderLogState } from './state.js';
+import type { Journal } from '../../../base/core/journal.ts';
+import { requireJournalOwner } from '../../../io/driver/group.ts';
+import type { BootstrapOptions } from '../../log/log-options.ts';
+import { otherProtocolError, recoverOwnLog } from '../own-journal.ts';
+import { introductionsNeeded } from './admission.ts';
+import { restoreCommitMarker } from './commit-marker.ts';
+import { configurationOf } from './configuration.ts';
+import type { Identity, LeaderLogRecord } from './entry.ts';
+import { jumpAfterRestore } from './index-jump.ts';
+import type { ResolvedNodeOptions } from './node/options.ts';
+import type { ProtocolName } from './protocol.ts';
+import { decodeRecord, encodeRecords, protocolOf, snapshotHeader } from './record-codec.ts';
+import { inconsistentJournalError, replay, replaySnapshot, type LeaderLogState } from './state.ts';
 
 /**
  * Replays the journal into a blank state, and restores the state machine from the checkpoint. Later entries are applied

@@ -3,12 +3,12 @@
  * handled again once the gap before them has closed. To the other rules this looks like a network that duplicates
  * messages.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { MAX_INFLIGHT_BYTES, MAX_INFLIGHT_MESSAGES } from '../send-window.js';
-import type { Server } from './context.js';
-import { entriesBytes } from './entry.js';
-import type { AppendEntries, InstallSnapshot } from './messages.js';
-import type { LeaderLogState } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { MAX_INFLIGHT_BYTES, MAX_INFLIGHT_MESSAGES } from '../send-window.ts';
+import type { Server } from './context.ts';
+import { entriesBytes } from './entry.ts';
+import type { AppendEntries, InstallSnapshot } from './messages.ts';
+import type { LeaderLogState } from './state.ts';
 
 type Replication = AppendEntries | InstallSnapshot;
 

@@ -3,8 +3,8 @@
  * is served: `probe` searches for the last matching entry, `replicate` pipelines appends, and `snapshot` sends a
  * snapshot. Without the option `flowControl` a peer has no send window, and each sign of a loss counts as one.
  */
-import { entriesThatFit, payloadBytes } from '../entry-size.js';
-import { trackRound } from '../lease.js';
+import { entriesThatFit, payloadBytes } from '../entry-size.ts';
+import { trackRound } from '../lease.ts';
 import {
   CATCH_UP_MESSAGES,
   detectDrop,
@@ -14,19 +14,19 @@ import {
   markEarly,
   recordAcknowledged,
   recordSent,
-} from '../send-window.js';
-import { addToBacklog, settleBacklog } from './backlog.js';
-import type { LeaderLogCommand } from './commands.js';
-import { appendToLog, output, send, type Server } from './context.js';
-import { diskStalled } from './durability.js';
-import { entriesBytes, entryBytes, type Entry } from './entry.js';
-import { lastIndexOfTerm, firstIndexInMemory, sliceEntries, termAt } from './log.js';
-import type { AppendAccepted, AppendEntriesReply, AppendRejected } from './messages.js';
-import { clearInflight, canSendAppend, freeInflight, reachedByQuorum, startProbing } from './progress.js';
-import { becomeFollower, refuse } from './roles.js';
-import { beginSnapshot, continueSnapshot, handleMissedHeartbeats } from './snapshot-sending.js';
-import type { PeerState } from './state.js';
-import { awaitSnapshot, skipOversized } from './too-large.js';
+} from '../send-window.ts';
+import { addToBacklog, settleBacklog } from './backlog.ts';
+import type { LeaderLogCommand } from './commands.ts';
+import { appendToLog, output, send, type Server } from './context.ts';
+import { diskStalled } from './durability.ts';
+import { entriesBytes, entryBytes, type Entry } from './entry.ts';
+import { lastIndexOfTerm, firstIndexInMemory, sliceEntries, termAt } from './log.ts';
+import type { AppendAccepted, AppendEntriesReply, AppendRejected } from './messages.ts';
+import { clearInflight, canSendAppend, freeInflight, reachedByQuorum, startProbing } from './progress.ts';
+import { becomeFollower, refuse } from './roles.ts';
+import { beginSnapshot, continueSnapshot, handleMissedHeartbeats } from './snapshot-sending.ts';
+import type { PeerState } from './state.ts';
+import { awaitSnapshot, skipOversized } from './too-large.ts';
 
 const NO_ENTRIES: readonly Entry[] = [];
 

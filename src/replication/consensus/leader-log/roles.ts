@@ -2,12 +2,12 @@
  * A server's role in the cluster: whether it votes, its election timer, and its transition to follower. Sections refer
  * to the Raft paper, and "thesis" to Diego Ongaro's dissertation.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { nextRandom } from '../../../base/core/random.js';
-import type { Refusal } from './commands.js';
-import { memberIdsIn, voterIdsIn } from './configuration.js';
-import { output, type Server } from './context.js';
-import { configurationBefore, currentConfiguration, raiseTerm } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { nextRandom } from '../../../base/core/random.ts';
+import type { Refusal } from './commands.ts';
+import { memberIdsIn, voterIdsIn } from './configuration.ts';
+import { output, type Server } from './context.ts';
+import { configurationBefore, currentConfiguration, raiseTerm } from './state.ts';
 
 /** The ids of the servers whose votes count. */
 export function voterIds({ state }: Server): readonly NodeId[] {

@@ -3,9 +3,9 @@
  * emitted together. In an introduction, an initial member announces the identity of its journal; the member is
  * `admitted` to the protocol once enough other members have confirmed that identity.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { honourOldLease } from '../lease.js';
-import { RECENT_BYTES } from '../retention.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { honourOldLease } from '../lease.ts';
+import { RECENT_BYTES } from '../retention.ts';
 import {
   deny,
   handleIntroduction,
@@ -14,7 +14,7 @@ import {
   introduce,
   introduceTo,
   saveClusterId,
-} from './admission.js';
+} from './admission.ts';
 import {
   appliableIndex,
   handleApplied,
@@ -22,20 +22,20 @@ import {
   handleCompacted,
   handleSnapshotTaken,
   storeSnapshot,
-} from './applying.js';
-import { evictSettled, emitDrained } from './backlog.js';
-import { handleTimeoutNow, leadIfAlone } from './candidates.js';
-import type { LeaderLogCommand } from './commands.js';
-import { configurationOf, isJoint } from './configuration.js';
-import { appendToLog, trackUnstored, output, saveHardState, send, type Server } from './context.js';
-import type { Member } from './entry.js';
-import { handleAppendEntries, sendAcknowledgement } from './follower.js';
-import { advanceMembership, cancelChange, changeMembers, configurationCommitted, handleRemoved } from './membership.js';
-import type { Introduction, IntroductionReply, LeaderLogMessage, Removed } from './messages.js';
-import { checkQuorum } from './leader.js';
-import { peerOf, startProbing } from './progress.js';
-import { reads } from './reads.js';
-import { bufferIfEarly } from './reorder-buffer.js';
+} from './applying.ts';
+import { evictSettled, emitDrained } from './backlog.ts';
+import { handleTimeoutNow, leadIfAlone } from './candidates.ts';
+import type { LeaderLogCommand } from './commands.ts';
+import { configurationOf, isJoint } from './configuration.ts';
+import { appendToLog, trackUnstored, output, saveHardState, send, type Server } from './context.ts';
+import type { Member } from './entry.ts';
+import { handleAppendEntries, sendAcknowledgement } from './follower.ts';
+import { advanceMembership, cancelChange, changeMembers, configurationCommitted, handleRemoved } from './membership.ts';
+import type { Introduction, IntroductionReply, LeaderLogMessage, Removed } from './messages.ts';
+import { checkQuorum } from './leader.ts';
+import { peerOf, startProbing } from './progress.ts';
+import { reads } from './reads.ts';
+import { bufferIfEarly } from './reorder-buffer.ts';
 import {
   advanceCommit,
   handleAppendEntriesReply,
@@ -44,8 +44,8 @@ import {
   propose,
   proposeInOrder,
   replicate,
-} from './replication.js';
-import { becomeFollower, randomizeElectionTimeout, memberIds } from './roles.js';
+} from './replication.ts';
+import { becomeFollower, randomizeElectionTimeout, memberIds } from './roles.ts';
 import {
   sendSnapshotReply,
   handleInstallSnapshot,
@@ -53,11 +53,11 @@ import {
   handleInstalled,
   handleInstallFailed,
   handleSnapshotReceived,
-} from './snapshot-receiving.js';
-import { handleInstallSnapshotReply, handleSnapshotFailed, handleSnapshotRead } from './snapshot-sending.js';
-import { configurationIndex, currentConfiguration, type PeerState } from './state.js';
-import { stepDownIfBlocked, limitMessages } from './too-large.js';
-import { advanceTransfer, settleTransfer, startTransfer, transferTimeout } from './transfer.js';
+} from './snapshot-receiving.ts';
+import { handleInstallSnapshotReply, handleSnapshotFailed, handleSnapshotRead } from './snapshot-sending.ts';
+import { configurationIndex, currentConfiguration, type PeerState } from './state.ts';
+import { stepDownIfBlocked, limitMessages } from './too-large.ts';
+import { advanceTransfer, settleTransfer, startTransfer, transferTimeout } from './transfer.ts';
 
 type TermMessage = Exclude<LeaderLogMessage, Introduction | IntroductionReply | Removed>;
 

@@ -2,13 +2,13 @@
  * The follower's side of a snapshot transfer. `state.install` tracks the transfer: it is `busy` while the host stores a
  * chunk, and `finishing` once the last chunk has arrived.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkpointRecords } from './admission.js';
-import { output, send, type Server } from './context.js';
-import { durableAfter } from './durability.js';
-import type { InstallSnapshot } from './messages.js';
-import { recordLeaderContact } from './roles.js';
-import { containsEntry, replaySnapshot, type InstallState } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkpointRecords } from './admission.ts';
+import { output, send, type Server } from './context.ts';
+import { durableAfter } from './durability.ts';
+import type { InstallSnapshot } from './messages.ts';
+import { recordLeaderContact } from './roles.ts';
+import { containsEntry, replaySnapshot, type InstallState } from './state.ts';
 
 /**
  * InstallSnapshot RPC, receiver (Raft paper, figure 13). Chunks arrive in order, one at a time, and the host stores

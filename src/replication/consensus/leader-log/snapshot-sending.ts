@@ -10,13 +10,13 @@ import {
   recordAcknowledged,
   recordSent,
   type SendWindow,
-} from '../send-window.js';
-import type { LeaderLogCommand } from './commands.js';
-import { output, send, type Server } from './context.js';
-import { configurationBytes } from './entry.js';
-import type { InstallSnapshotReply } from './messages.js';
-import { clearInflight, startProbing } from './progress.js';
-import { configurationAt, type PeerState, type LeaderLogState } from './state.js';
+} from '../send-window.ts';
+import type { LeaderLogCommand } from './commands.ts';
+import { output, send, type Server } from './context.ts';
+import { configurationBytes } from './entry.ts';
+import type { InstallSnapshotReply } from './messages.ts';
+import { clearInflight, startProbing } from './progress.ts';
+import { configurationAt, type PeerState, type LeaderLogState } from './state.ts';
 
 /** Leaders: starts sending the snapshot to a follower that needs compacted entries (Raft paper, section 7). */
 export function beginSnapshot(server: Server, peer: PeerState): void {

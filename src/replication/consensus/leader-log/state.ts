@@ -1,11 +1,11 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { seedRandom, streamOf } from '../../../base/core/random.js';
-import type { TermHistory } from '../history.js';
-import type { SendWindow } from '../send-window.js';
-import type { LogMachineState } from '../state.js';
-import { configurationOf } from './configuration.js';
-import { isEntry, type Configuration, type Entry, type Member, type LeaderLogRecord } from './entry.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { seedRandom, streamOf } from '../../../base/core/random.ts';
+import type { TermHistory } from '../history.ts';
+import type { SendWindow } from '../send-window.ts';
+import type { LogMachineState } from '../state.ts';
+import { configurationOf } from './configuration.ts';
+import { isEntry, type Configuration, type Entry, type Member, type LeaderLogRecord } from './entry.ts';
 import {
   appendEntry,
   emptyLog,
@@ -14,9 +14,9 @@ import {
   termAt,
   truncateFrom,
   type LogState,
-} from './log.js';
-import type { ResolvedLeaderLogOptions } from './options.js';
-import type { EarlyMessage } from './reorder-buffer.js';
+} from './log.ts';
+import type { ResolvedLeaderLogOptions } from './options.ts';
+import type { EarlyMessage } from './reorder-buffer.ts';
 
 /**
  * A server's state of the replicated log. Plain data. The first fields are those of figure 2 of the Raft paper, with

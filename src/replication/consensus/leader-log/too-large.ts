@@ -1,9 +1,9 @@
-import { reachedIn, voterIdsIn } from './configuration.js';
-import { output, send, type Server } from './context.js';
-import { clearInflight, isRecentlyActive, startProbing } from './progress.js';
-import { becomeFollower } from './roles.js';
-import { beginSnapshot } from './snapshot-sending.js';
-import { currentConfiguration, type PeerState } from './state.js';
+import { reachedIn, voterIdsIn } from './configuration.ts';
+import { output, send, type Server } from './context.ts';
+import { clearInflight, isRecentlyActive, startProbing } from './progress.ts';
+import { becomeFollower } from './roles.ts';
+import { beginSnapshot } from './snapshot-sending.ts';
+import { currentConfiguration, type PeerState } from './state.ts';
 
 /*
  * Members may have different limits on message size, and the log may hold an entry that exceeds a member's current

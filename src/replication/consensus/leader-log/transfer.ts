@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { output, send, type Server } from './context.js';
-import { isRecentlyActive, peerOf } from './progress.js';
-import { refuse } from './roles.js';
-import { currentConfiguration, type PendingTransfer } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { output, send, type Server } from './context.ts';
+import { isRecentlyActive, peerOf } from './progress.ts';
+import { refuse } from './roles.ts';
+import { currentConfiguration, type PendingTransfer } from './state.ts';
 
 /*
  * Leadership transfer (Raft thesis, section 3.10): the leader stops accepting proposals, brings its successor's log up

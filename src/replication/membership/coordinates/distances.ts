@@ -1,11 +1,11 @@
-import { LinkedMap } from '../../../base/collections/linked-map.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkOptions } from '../../../base/core/options.js';
-import { systemRandom } from '../../../base/core/system.js';
-import type { PingAnswered } from '../commands.js';
-import type { Membership } from '../membership.js';
-import { distance, type Coordinate } from './coordinate.js';
-import { NetworkPosition } from './position.js';
+import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkOptions } from '../../../base/core/options.ts';
+import { systemRandom } from '../../../base/core/system.ts';
+import type { PingAnswered } from '../commands.ts';
+import type { Membership } from '../membership.ts';
+import { distance, type Coordinate } from './coordinate.ts';
+import { NetworkPosition } from './position.ts';
 
 /** How many coordinates are cached, for the members that answered most recently. They take a few megabytes. */
 const MAX_PEERS = 16_384;

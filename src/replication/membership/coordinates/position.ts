@@ -1,8 +1,8 @@
 /**
  * Maintains this process's Vivaldi coordinate: a point in a virtual space in which distances estimate round-trip times.
  */
-import { LinkedMap } from '../../../base/collections/linked-map.js';
-import type { NodeId } from '../../../base/core/node-id.js';
+import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
 import {
   ADJUSTMENT,
   DIMENSIONS,
@@ -15,7 +15,7 @@ import {
   rawDistance,
   euclideanDistance,
   type Coordinate,
-} from './coordinate.js';
+} from './coordinate.ts';
 
 /** The maximum weight of one measurement in the error estimate, as in Serf and the Vivaldi paper. */
 const ERROR_WEIGHT = 0.25;

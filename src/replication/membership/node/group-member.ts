@@ -1,14 +1,14 @@
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
-import { checkSignal } from '../../../base/waiting/index.js';
-import { Lifetime } from '../../../base/waiting/lifetime.js';
-import { stopOnSignals } from '../../../base/waiting/shutdown.js';
-import type { GossipTransport } from '../../../io/transport/gossip/transport.js';
-import type { Secret } from '../../../io/transport/stream/prover.js';
-import type { QueryOptions, QueryResult } from '../broadcasts.js';
-import { Membership, type MembershipOptions } from '../membership.js';
-import { handleKeyQueries, noSecretError, rotateKey, type KeyRotation } from './rotate-key.js';
-import { noSeedError, READY_MS, Seeds } from './seeds.js';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { checkSignal } from '../../../base/waiting/index.ts';
+import { Lifetime } from '../../../base/waiting/lifetime.ts';
+import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
+import type { GossipTransport } from '../../../io/transport/gossip/transport.ts';
+import type { Secret } from '../../../io/transport/stream/prover.ts';
+import type { QueryOptions, QueryResult } from '../broadcasts.ts';
+import { Membership, type MembershipOptions } from '../membership.ts';
+import { handleKeyQueries, noSecretError, rotateKey, type KeyRotation } from './rotate-key.ts';
+import { noSeedError, READY_MS, Seeds } from './seeds.ts';
 
 /** Options of {@link GroupMember.ready}. */
 export interface ReadyOptions {

@@ -1,14 +1,14 @@
 import { isIP } from 'node:net';
-import { parseAddress } from '../../../base/core/address.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { findIp, localGpid } from '../../../base/id/node.js';
-import { openGossipTransport } from '../../../io/transport/gossip.js';
-import type { GossipTransportOptions } from '../../../io/transport/gossip/options.js';
-import { MEMBERSHIP_KEYS, type MembershipOptions } from '../membership.js';
-import { GroupMember } from './group-member.js';
-import { checkSeeds } from './seeds.js';
+import { parseAddress } from '../../../base/core/address.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { findIp, localGpid } from '../../../base/id/node.ts';
+import { openGossipTransport } from '../../../io/transport/gossip.ts';
+import type { GossipTransportOptions } from '../../../io/transport/gossip/options.ts';
+import { MEMBERSHIP_KEYS, type MembershipOptions } from '../membership.ts';
+import { GroupMember } from './group-member.ts';
+import { checkSeeds } from './seeds.ts';
 
 /** Options of {@link openMembership}: those of `Membership` and of `openGossipTransport`. */
 export interface OpenMembershipOptions

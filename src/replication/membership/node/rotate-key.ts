@@ -2,16 +2,16 @@
  * Rotates the secret key of a running group in three steps, each a query to all members: add the new key, switch to it,
  * and remove the old keys.
  */
-import { isBytes } from '../../../base/core/bytes.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { asOneCall } from '../../../base/core/outcome.js';
-import { checkSignal } from '../../../base/waiting/index.js';
-import type { Keyring } from '../../../io/transport/gossip/keyring.js';
-import type { Secret } from '../../../io/transport/stream/prover.js';
-import { QUERY_KEYS, type QueryOptions } from '../broadcasts.js';
-import type { Membership } from '../membership.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { asOneCall } from '../../../base/core/outcome.ts';
+import { checkSignal } from '../../../base/waiting/index.ts';
+import type { Keyring } from '../../../io/transport/gossip/keyring.ts';
+import type { Secret } from '../../../io/transport/stream/prover.ts';
+import { QUERY_KEYS, type QueryOptions } from '../broadcasts.ts';
+import type { Membership } from '../membership.ts';
 
 /** The query that adds a new key to each member's keyring. */
 const ADD = 'quorate/key/add';

@@ -2,13 +2,13 @@
  * Joins a group through its seeds: configured addresses at which members are expected to listen. `membership.living` is
  * the number of live members, including this one.
  */
-import { parseAddress } from '../../../base/core/address.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { isRecord } from '../../../base/core/members.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkLiveList } from '../../../base/core/options.js';
-import { systemClock, systemRandom } from '../../../base/core/system.js';
+import { parseAddress } from '../../../base/core/address.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { isRecord } from '../../../base/core/members.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkLiveList } from '../../../base/core/options.ts';
+import { systemClock, systemRandom } from '../../../base/core/system.ts';
 import {
   backOffMs,
   deferred,
@@ -18,11 +18,11 @@ import {
   withAnySignal,
   withTimeout,
   type Deferred,
-} from '../../../base/waiting/index.js';
-import type { GossipTransport } from '../../../io/transport/gossip/transport.js';
-import { joinProgressOf } from '../join-progress.js';
-import type { Membership } from '../membership.js';
-import { isLive } from '../member.js';
+} from '../../../base/waiting/index.ts';
+import type { GossipTransport } from '../../../io/transport/gossip/transport.ts';
+import { joinProgressOf } from '../join-progress.ts';
+import type { Membership } from '../membership.ts';
+import { isLive } from '../member.ts';
 
 /**
  * After a seed fails or leaves, its address is probed for a replacement process. This is the initial backoff between

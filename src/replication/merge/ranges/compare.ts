@@ -2,10 +2,10 @@
  * Range-based set reconciliation. Two replicas exchange checksums of key ranges. A range whose checksums differ is
  * split and compared again, until it is short enough to list its entries. A `settled` range needs no further exchange.
  */
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { MessageReader, MessageWriter, MIN_MESSAGE_BYTES, type Range } from './message.js';
-import type { RangeHash, RangeSum } from './page.js';
-import type { RangeSet } from './range-set.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { MessageReader, MessageWriter, MIN_MESSAGE_BYTES, type Range } from './message.ts';
+import type { RangeHash, RangeSum } from './page.ts';
+import type { RangeSet } from './range-set.ts';
 
 /** The number of parts into which a differing range is split. */
 const PARTS = 16;

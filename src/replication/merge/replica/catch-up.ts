@@ -1,13 +1,13 @@
-import { decodeContext, emptyContext, encodeContext, type CausalContext } from '../../../base/clock/context.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { decodeDelta } from '../delta-codec.js';
-import { isEmpty } from '../events.js';
-import type { Delta } from '../store.js';
-import { EarlyDeltas, MAX_EARLY_BYTES } from './early-deltas.js';
-import type { MergeMessage, MergeStatement, TransferPart } from './messages.js';
-import { decodePeerContext } from './peer-context.js';
-import type { MergeNode } from './protocol.js';
-import { IncomingTransfers } from './transfers.js';
+import { decodeContext, emptyContext, encodeContext, type CausalContext } from '../../../base/clock/context.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { decodeDelta } from '../delta-codec.ts';
+import { isEmpty } from '../events.ts';
+import type { Delta } from '../store.ts';
+import { EarlyDeltas, MAX_EARLY_BYTES } from './early-deltas.ts';
+import type { MergeMessage, MergeStatement, TransferPart } from './messages.ts';
+import { decodePeerContext } from './peer-context.ts';
+import type { MergeNode } from './protocol.ts';
+import { IncomingTransfers } from './transfers.ts';
 
 /**
  * Merges the changes of peers in causal order, and fetches missing dependencies. The `after` field of a message lists

@@ -1,9 +1,9 @@
-import { newestCount } from '../../../base/clock/context.js';
-import { callListeners } from '../../../base/core/call-listener.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { soon } from '../../../base/waiting/index.js';
-import type { Replica } from '../types/type.js';
-import type { MergeChange } from './changed-keys.js';
+import { newestCount } from '../../../base/clock/context.ts';
+import { callListeners } from '../../../base/core/call-listener.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { soon } from '../../../base/waiting/index.ts';
+import type { Replica } from '../types/type.ts';
+import type { MergeChange } from './changed-keys.ts';
 
 /** The `onChange` and `onRemoteChange` listeners of a replica. */
 export class ChangeListeners {

@@ -1,6 +1,6 @@
-import type { Key } from '../../../base/core/key.js';
-import type { MergeShape } from '../state.js';
-import { pathOf, type Entry } from '../store.js';
+import type { Key } from '../../../base/core/key.ts';
+import type { MergeShape } from '../state.ts';
+import { pathOf, type Entry } from '../store.ts';
 
 /** The values that another replica changed, as a listener of `onRemoteChange` gets them. */
 export interface MergeChange {

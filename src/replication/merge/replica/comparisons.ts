@@ -2,20 +2,20 @@
  * Anti-entropy between CRDT replicas. Two replicas first compare their causal contexts (the sets of writes, or events,
  * that they have seen) to find missed writes. Then they compare range hashes of their entries to find missed deletions.
  */
-import { addDots, emptyContext, encodeContext } from '../../../base/clock/context.js';
-import { compareBytes } from '../../../base/core/bytes.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isEmpty, sizeOf, without } from '../events.js';
-import { answerComparison, beginComparison } from '../ranges/compare.js';
-import { RangeSet } from '../ranges/range-set.js';
-import { replicaOf } from '../state.js';
-import type { Entry } from '../store.js';
-import type { DeltaCatchUp } from './catch-up.js';
-import type { MergeMessage } from './messages.js';
-import type { OutgoingDeltas } from './outgoing-deltas.js';
-import { decodePeerContext } from './peer-context.js';
-import type { MergeNode } from './protocol.js';
-import { YoungRuns } from './young-runs.js';
+import { addDots, emptyContext, encodeContext } from '../../../base/clock/context.ts';
+import { compareBytes } from '../../../base/core/bytes.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isEmpty, sizeOf, without } from '../events.ts';
+import { answerComparison, beginComparison } from '../ranges/compare.ts';
+import { RangeSet } from '../ranges/range-set.ts';
+import { replicaOf } from '../state.ts';
+import type { Entry } from '../store.ts';
+import type { DeltaCatchUp } from './catch-up.ts';
+import type { MergeMessage } from './messages.ts';
+import type { OutgoingDeltas } from './outgoing-deltas.ts';
+import { decodePeerContext } from './peer-context.ts';
+import type { MergeNode } from './protocol.ts';
+import { YoungRuns } from './young-runs.ts';
 
 /**
  * The range-hash comparison, which finds missed deletions, is skipped while two replicas differ by more events than

@@ -3,11 +3,11 @@
  * small, a replica offers a large context to a peer as a base. Once the peer has confirmed that it holds the base, later
  * contexts travel as their difference from it. Compatibility: older versions confirm nothing, and get whole contexts.
  */
-import { decodeContext, encodeContext, mergeContext } from '../../../base/clock/context.js';
-import { copyBytes, equalBytes } from '../../../base/core/bytes.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isEmpty, without } from '../events.js';
-import { contextFieldOf, type MergeMessage } from './messages.js';
+import { decodeContext, encodeContext, mergeContext } from '../../../base/clock/context.ts';
+import { copyBytes, equalBytes } from '../../../base/core/bytes.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isEmpty, without } from '../events.ts';
+import { contextFieldOf, type MergeMessage } from './messages.ts';
 
 /** Smaller contexts are always sent whole. */
 const MIN_BASE_BYTES = 2048;

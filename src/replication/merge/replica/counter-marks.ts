@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { MergeShape } from '../state.js';
-import { pathOf, type Entry, type MergeStore, type StoreNode } from '../store.js';
-import { cancelledActorOf, actorsCountedIn } from '../types/counter.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { MergeShape } from '../state.ts';
+import { pathOf, type Entry, type MergeStore, type StoreNode } from '../store.ts';
+import { cancelledActorOf, actorsCountedIn } from '../types/counter.ts';
 
 /**
  * Garbage-collects the tombstones of deleted counters. Each tombstone cancels the additions of one run, that is, one

@@ -3,14 +3,14 @@
  * one subtotal for each run that added to it. A run that closes cleanly writes an end marker, so that a later run of
  * the same replica can absorb its subtotals, that is, add them to its own.
  */
-import { hasDot, newestCount, type CausalContext } from '../../../base/clock/context.js';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { isEmpty } from '../events.js';
-import { RETIREMENTS } from '../retired.js';
-import { replicaOf, type MergeShape } from '../state.js';
-import { CLAIMS, ENDED_RUNS, type Entry } from '../store.js';
-import { absorbSubtotals, actorsCountedIn, cancelledActorOf, MAX_ABSORBED_SUBTOTALS } from '../types/counter.js';
-import { Site, decodeValue, type Replica } from '../types/type.js';
+import { hasDot, newestCount, type CausalContext } from '../../../base/clock/context.ts';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { isEmpty } from '../events.ts';
+import { RETIREMENTS } from '../retired.ts';
+import { replicaOf, type MergeShape } from '../state.ts';
+import { CLAIMS, ENDED_RUNS, type Entry } from '../store.ts';
+import { absorbSubtotals, actorsCountedIn, cancelledActorOf, MAX_ABSORBED_SUBTOTALS } from '../types/counter.ts';
+import { Site, decodeValue, type Replica } from '../types/type.ts';
 
 /** How many counters are rewritten in one change, which is one journal record. */
 const BATCH_SIZE = 2000;

@@ -1,7 +1,7 @@
-import { addDots, emptyContext, type CausalContext } from '../../../base/clock/context.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isEmpty, eventRangesOf } from '../events.js';
-import type { Delta, MergeStore } from '../store.js';
+import { addDots, emptyContext, type CausalContext } from '../../../base/clock/context.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isEmpty, eventRangesOf } from '../events.ts';
+import type { Delta, MergeStore } from '../store.ts';
 
 /**
  * The maximum number of deltas buffered while they wait for their causal dependencies. Beyond it the oldest is dropped,

@@ -4,29 +4,29 @@ import {
   encodeContext,
   mergeContext,
   type CausalContext,
-} from '../../../base/clock/context.js';
-import { BaseMachine } from '../../../base/core/base-machine.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { Input } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { nextRandom } from '../../../base/core/random.js';
-import { decodeDelta, encodeDelta } from '../delta-codec.js';
-import { isEmpty, eventRangesOf } from '../events.js';
-import { neededRetirements, RETIREMENTS } from '../retired.js';
-import type { Delta, Entry, MergeStore } from '../store.js';
-import { DeltaCatchUp } from './catch-up.js';
-import { Comparisons } from './comparisons.js';
-import { ContextBases } from './context-bases.js';
-import type { MergeMessage, MergeStatement } from './messages.js';
-import { OutgoingDeltas } from './outgoing-deltas.js';
-import { decodePeerContext } from './peer-context.js';
-import type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeNode, MergeOutput } from './protocol.js';
-import { encodeRecords } from './records.js';
-import { Removals } from './removals.js';
-import { OutgoingTransfers } from './transfers.js';
+} from '../../../base/clock/context.ts';
+import { BaseMachine } from '../../../base/core/base-machine.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { Input } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { nextRandom } from '../../../base/core/random.ts';
+import { decodeDelta, encodeDelta } from '../delta-codec.ts';
+import { isEmpty, eventRangesOf } from '../events.ts';
+import { neededRetirements, RETIREMENTS } from '../retired.ts';
+import type { Delta, Entry, MergeStore } from '../store.ts';
+import { DeltaCatchUp } from './catch-up.ts';
+import { Comparisons } from './comparisons.ts';
+import { ContextBases } from './context-bases.ts';
+import type { MergeMessage, MergeStatement } from './messages.ts';
+import { OutgoingDeltas } from './outgoing-deltas.ts';
+import { decodePeerContext } from './peer-context.ts';
+import type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeNode, MergeOutput } from './protocol.ts';
+import { encodeRecords } from './records.ts';
+import { Removals } from './removals.ts';
+import { OutgoingTransfers } from './transfers.ts';
 
-export { initialMergeState } from './protocol.js';
-export type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeOutput } from './protocol.js';
+export { initialMergeState } from './protocol.ts';
+export type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeOutput } from './protocol.ts';
 
 /** How many former members are remembered. */
 const MAX_FORMER_PEERS = 10_000;

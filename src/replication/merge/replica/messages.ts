@@ -1,6 +1,6 @@
-import { isBytes } from '../../../base/core/bytes.js';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { isCount } from '../../../base/core/parsing.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { isCount } from '../../../base/core/parsing.ts';
 
 /**
  * A message between CRDT replicas. Each write is an event, and a delta is a set of events with the values that they

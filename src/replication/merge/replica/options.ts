@@ -1,17 +1,17 @@
-import type { Clock } from '../../../base/core/clock.js';
-import type { Journal } from '../../../base/core/journal.js';
-import type { ListedMember } from '../../../base/core/members.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { resolveLogOption, resolveOnError, type ReportOptions } from '../../../base/core/report.js';
-import { checkClock, systemRandom } from '../../../base/core/system.js';
-import type { Channel, Transport } from '../../../base/core/transport.js';
-import { checkMethods } from '../../../io/driver/check-methods.js';
-import { checkGroup, maxPayloadBytes } from '../../../io/driver/group.js';
-import type { NodeOptions } from '../../../io/driver/node-options.js';
-import { checkFixedMembers } from '../../../traffic/members/member-list.js';
-import { isMemberSource, type Members, type MemberSource } from '../../../traffic/members/member-source.js';
-import type { MergeShape } from '../state.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Journal } from '../../../base/core/journal.ts';
+import type { ListedMember } from '../../../base/core/members.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { resolveLogOption, resolveOnError, type ReportOptions } from '../../../base/core/report.ts';
+import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import type { Channel, Transport } from '../../../base/core/transport.ts';
+import { checkMethods } from '../../../io/driver/check-methods.ts';
+import { checkGroup, maxPayloadBytes } from '../../../io/driver/group.ts';
+import type { NodeOptions } from '../../../io/driver/node-options.ts';
+import { checkFixedMembers } from '../../../traffic/members/member-list.ts';
+import { isMemberSource, type Members, type MemberSource } from '../../../traffic/members/member-source.ts';
+import type { MergeShape } from '../state.ts';
 
 /**
  * The addresses of the replicas by id, in the transport's format; `null` if the transport already knows the address.

@@ -6,13 +6,13 @@ import {
   mergeContext,
   newestCount,
   type CausalContext,
-} from '../../../base/clock/context.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { encodeDelta } from '../delta-codec.js';
-import { intersection, isEmpty } from '../events.js';
-import { RETIREMENTS } from '../retired.js';
-import type { MergeStatement } from './messages.js';
-import type { MergeNode } from './protocol.js';
+} from '../../../base/clock/context.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { encodeDelta } from '../delta-codec.ts';
+import { intersection, isEmpty } from '../events.ts';
+import { RETIREMENTS } from '../retired.ts';
+import type { MergeStatement } from './messages.ts';
+import type { MergeNode } from './protocol.ts';
 
 /**
  * Sends CRDT deltas to peers. Each message lists in `after` its causal dependencies: the writes (events) that the

@@ -1,5 +1,5 @@
-import { decodeContext, type CausalContext } from '../../../base/clock/context.js';
-import { compareBytes, copyBytes } from '../../../base/core/bytes.js';
+import { decodeContext, type CausalContext } from '../../../base/clock/context.ts';
+import { compareBytes, copyBytes } from '../../../base/core/bytes.ts';
 
 const MIN_CACHED_BYTES = 1024;
 

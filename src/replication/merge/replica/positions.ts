@@ -2,10 +2,10 @@
  * Lets session tokens work with CRDT replicas. A token maps shards to positions. Here each run (one incarnation of a
  * replica) acts as a shard, and its position is the number of its latest write.
  */
-import type { VersionVector } from '../../../base/clock/vector.js';
-import { RETIREMENTS } from '../retired.js';
-import type { MergeStore } from '../store.js';
-import type { ForgottenRuns } from './forgotten-runs.js';
+import type { VersionVector } from '../../../base/clock/vector.ts';
+import { RETIREMENTS } from '../retired.ts';
+import type { MergeStore } from '../store.ts';
+import type { ForgottenRuns } from './forgotten-runs.ts';
 
 /** Positions by shard. `isCovered`: another position implies this one. `isLost`: no replica has the required write. */
 type Token = Record<string, { epoch: number; index: number; isCovered?: true; isLost?: true }>;

@@ -2,13 +2,13 @@
  * The waits at both ends of a CRDT replica's life. At startup it waits to get the current values from a peer. At
  * shutdown it waits until a peer confirms that it has this replica's writes (events).
  */
-import { copyContext, newestCount, type CausalContext } from '../../../base/clock/context.js';
-import type { Clock } from '../../../base/core/clock.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { PeerWaits } from '../../../traffic/members/peer-waits.js';
-import { isEmpty, without } from '../events.js';
-import type { MergeStore } from '../store.js';
-import type { MergePhase } from './messages.js';
+import { copyContext, newestCount, type CausalContext } from '../../../base/clock/context.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { PeerWaits } from '../../../traffic/members/peer-waits.ts';
+import { isEmpty, without } from '../events.ts';
+import type { MergeStore } from '../store.ts';
+import type { MergePhase } from './messages.ts';
 
 /**
  * How long a starting replica waits for a running peer. After that, it starts with the values from its journal or from

@@ -1,6 +1,6 @@
-import { ByteReader } from '../../../base/codec/bytes.js';
-import { decodeDelta, encodeDelta } from '../delta-codec.js';
-import type { Delta, MergeStore } from '../store.js';
+import { ByteReader } from '../../../base/codec/bytes.ts';
+import { decodeDelta, encodeDelta } from '../delta-codec.ts';
+import type { Delta, MergeStore } from '../store.ts';
 
 /*
  * The journal records of a CRDT replica. Each record is a delta. A large catch-up from a peer (a transfer) is stored as

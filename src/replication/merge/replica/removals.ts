@@ -2,11 +2,11 @@
  * The CRDT store keeps no tombstones, so listing the deletions that a peer has missed takes a scan of all entries. This
  * cache of recent deletions avoids the scan.
  */
-import { addDots, emptyContext, mergeContext, newestCount, type CausalContext } from '../../../base/clock/context.js';
-import type { VersionVector } from '../../../base/clock/vector.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { intersection, isEmpty, eventRangesOf, without } from '../events.js';
-import type { MergeStore } from '../store.js';
+import { addDots, emptyContext, mergeContext, newestCount, type CausalContext } from '../../../base/clock/context.ts';
+import type { VersionVector } from '../../../base/clock/vector.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { intersection, isEmpty, eventRangesOf, without } from '../events.ts';
+import type { MergeStore } from '../store.ts';
 
 /** How many ranges of removed writes are remembered: a few megabytes at most. */
 export const MAX_REMOVALS = 10_000;

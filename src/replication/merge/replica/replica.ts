@@ -1,41 +1,41 @@
-import { callListeners } from '../../../base/core/call-listener.js';
-import type { QuorateError } from '../../../base/core/errors.js';
-import type { JournalRecord } from '../../../base/core/journal.js';
-import type { FixedMembers } from '../../../base/core/members.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { seedRandom } from '../../../base/core/random.js';
-import type { DropReason } from '../../../base/core/transport.js';
-import { checkSignal, deferred, holdProcessUntil, withTimeout, type Deferred } from '../../../base/waiting/index.js';
-import { decodeBlocks } from '../../../io/driver/blocks.js';
-import { ChannelDriver } from '../../../io/driver/channel-driver.js';
-import { reporter, createWarnOnce, type Report } from '../../../base/core/report.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { emitFailure } from '../../../io/driver/node-events.js';
-import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.js';
-import { replayGroup } from '../../../io/driver/replay-group.js';
-import { checkFixedMembers, MemberList } from '../../../traffic/members/member-list.js';
-import { isMemberSource } from '../../../traffic/members/member-source.js';
-import { isEmpty } from '../events.js';
-import { MergeState, type MergedData, type MergeShape } from '../state.js';
-import type { MergeStore } from '../store.js';
-import { ChangeListeners } from './change-listeners.js';
-import { changeOf, type MergeChange } from './changed-keys.js';
-import { CounterTombstones } from './counter-marks.js';
-import { CounterTakeover } from './counter-takeover.js';
-import { ForgottenRuns } from './forgotten-runs.js';
+import { callListeners } from '../../../base/core/call-listener.ts';
+import type { QuorateError } from '../../../base/core/errors.ts';
+import type { JournalRecord } from '../../../base/core/journal.ts';
+import type { FixedMembers } from '../../../base/core/members.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { seedRandom } from '../../../base/core/random.ts';
+import type { DropReason } from '../../../base/core/transport.ts';
+import { checkSignal, deferred, holdProcessUntil, withTimeout, type Deferred } from '../../../base/waiting/index.ts';
+import { decodeBlocks } from '../../../io/driver/blocks.ts';
+import { ChannelDriver } from '../../../io/driver/channel-driver.ts';
+import { reporter, createWarnOnce, type Report } from '../../../base/core/report.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
+import { emitFailure } from '../../../io/driver/node-events.ts';
+import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.ts';
+import { replayGroup } from '../../../io/driver/replay-group.ts';
+import { checkFixedMembers, MemberList } from '../../../traffic/members/member-list.ts';
+import { isMemberSource } from '../../../traffic/members/member-source.ts';
+import { isEmpty } from '../events.ts';
+import { MergeState, type MergedData, type MergeShape } from '../state.ts';
+import type { MergeStore } from '../store.ts';
+import { ChangeListeners } from './change-listeners.ts';
+import { changeOf, type MergeChange } from './changed-keys.ts';
+import { CounterTombstones } from './counter-marks.ts';
+import { CounterTakeover } from './counter-takeover.ts';
+import { ForgottenRuns } from './forgotten-runs.ts';
 import {
   initialMergeState,
   MergeMachine,
   type MergeCommand,
   type MergeMachineState,
   type MergeOutput,
-} from './machine.js';
-import { parseMergeMessage, type MergeMessage } from './messages.js';
-import { resolveMergeOptions, type MergeReplicaOptions, type ResolvedMergeOptions } from './options.js';
-import { Positions } from './positions.js';
-import { JoinLeaveTracker } from './presence.js';
+} from './machine.ts';
+import { parseMergeMessage, type MergeMessage } from './messages.ts';
+import { resolveMergeOptions, type MergeReplicaOptions, type ResolvedMergeOptions } from './options.ts';
+import { Positions } from './positions.ts';
+import { JoinLeaveTracker } from './presence.ts';
 import {
   droppedTransferError,
   lateWriteError,
@@ -45,9 +45,9 @@ import {
   unsentError,
   unsharedError,
   clockWentBackError,
-} from './problems.js';
-import { isFreshRecord, encodeRecords, replayInto } from './records.js';
-import type { MergeReplicaStatus } from './status.js';
+} from './problems.ts';
+import { isFreshRecord, encodeRecords, replayInto } from './records.ts';
+import type { MergeReplicaStatus } from './status.ts';
 
 /** The events of a {@link MergeReplica}, with the arguments of their listeners. */
 export interface MergeReplicaEvents {

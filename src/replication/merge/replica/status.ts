@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { NodeStatus } from '../../../io/driver/channel-driver.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { NodeStatus } from '../../../io/driver/channel-driver.ts';
 
 /** The status of a `MergeReplica`. */
 export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {

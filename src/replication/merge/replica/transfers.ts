@@ -1,11 +1,11 @@
-import { copyContext, encodeContext, mergeContext, type CausalContext } from '../../../base/clock/context.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { decodeDelta, encodeDelta } from '../delta-codec.js';
-import { isEmpty, without } from '../events.js';
-import type { MergeStore } from '../store.js';
-import type { TransferPart, PartId } from './messages.js';
-import { decodePeerContext } from './peer-context.js';
-import type { Removals } from './removals.js';
+import { copyContext, encodeContext, mergeContext, type CausalContext } from '../../../base/clock/context.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { decodeDelta, encodeDelta } from '../delta-codec.ts';
+import { isEmpty, without } from '../events.ts';
+import type { MergeStore } from '../store.ts';
+import type { TransferPart, PartId } from './messages.ts';
+import { decodePeerContext } from './peer-context.ts';
+import type { Removals } from './removals.ts';
 
 /*
  * Catch-up between CRDT replicas. A transfer sends a peer a consistent snapshot of the entries and removals that it

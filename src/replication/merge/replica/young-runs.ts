@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { replicaOf } from '../state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { replicaOf } from '../state.ts';
 
 /**
  * How long after its start a replica incarnation is certain not to have been garbage-collected. Compatibility: versions

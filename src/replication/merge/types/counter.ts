@@ -1,10 +1,10 @@
-import { newestCount } from '../../../base/clock/context.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { isCount } from '../../../base/core/parsing.js';
-import type { Entry } from '../store.js';
-import { decodeValue, type MergeType, type Site } from './type.js';
+import { newestCount } from '../../../base/clock/context.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { isCount } from '../../../base/core/parsing.ts';
+import type { Entry } from '../store.ts';
+import { decodeValue, type MergeType, type Site } from './type.ts';
 
 /*
  * A CRDT counter whose value is the sum of per-replica subtotals. A subtotal holds the sum of its owner's additions,

@@ -2,12 +2,12 @@
  * A CRDT that stores another library's document as a list of opaque updates. Small updates are merged from time to
  * time, to keep the list short.
  */
-import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { checkFunction } from '../../../base/core/options.js';
-import { checkSync } from '../../../base/core/callback-results.js';
-import type { Entry } from '../store.js';
-import { plainType, type MergeType, type Site } from './type.js';
+import { checkBytes, copyBytes } from '../../../base/core/bytes.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { checkFunction } from '../../../base/core/options.ts';
+import { checkSync } from '../../../base/core/callback-results.ts';
+import type { Entry } from '../store.ts';
+import { plainType, type MergeType, type Site } from './type.ts';
 
 /**
  * Combines several updates into one. They may come in any order and with duplicates. Use `Y.mergeUpdates` from Yjs, or

@@ -1,5 +1,5 @@
-import { checkKey, type Key } from '../../../base/core/key.js';
-import type { MergeType, Site } from './type.js';
+import { checkKey, type Key } from '../../../base/core/key.ts';
+import type { MergeType, Site } from './type.ts';
 
 /**
  * Values of one type by key. `get` returns a value for any key, and the key exists once something is written to that

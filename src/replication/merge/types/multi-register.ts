@@ -1,4 +1,4 @@
-import { plainType, decodeValue, type MergeType, type Site } from './type.js';
+import { plainType, decodeValue, type MergeType, type Site } from './type.ts';
 
 /** A register that keeps all concurrent writes, until a later write replaces them. */
 export class MergedMultiRegister<Value> {

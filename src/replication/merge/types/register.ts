@@ -1,7 +1,7 @@
-import { compareHybridTimestamps, isHybridTimestamp, type HybridTimestamp } from '../../../base/clock/hybrid.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { Entry } from '../store.js';
-import { encodeWithPrefix, plainType, decodeValue, type MergeType, type Site } from './type.js';
+import { compareHybridTimestamps, isHybridTimestamp, type HybridTimestamp } from '../../../base/clock/hybrid.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { Entry } from '../store.ts';
+import { encodeWithPrefix, plainType, decodeValue, type MergeType, type Site } from './type.ts';
 
 /** A last-writer-wins register. Of two concurrent writes, the one with the later timestamp wins on all replicas. */
 export class MergedRegister<Value> {

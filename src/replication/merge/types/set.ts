@@ -1,5 +1,5 @@
-import { checkKey, type Key } from '../../../base/core/key.js';
-import { hasEntries, plainType, type MergeType, type Site } from './type.js';
+import { checkKey, type Key } from '../../../base/core/key.ts';
+import { hasEntries, plainType, type MergeType, type Site } from './type.ts';
 
 /**
  * A set that several replicas may change concurrently. If one adds an element while another removes it, the element

@@ -2,15 +2,15 @@
  * The building blocks of the CRDT types. Each type provides a view, such as a counter or a set, over the store's
  * entries at one path.
  */
-import type { HybridClock } from '../../../base/clock/hybrid.js';
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { copyBytes, isBytes } from '../../../base/core/bytes.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { Key } from '../../../base/core/key.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { MAX_DEPTH } from '../delta-codec.js';
-import { entriesBelow, type Entry, type MergeStore, type Path } from '../store.js';
+import type { HybridClock } from '../../../base/clock/hybrid.ts';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { copyBytes, isBytes } from '../../../base/core/bytes.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { Key } from '../../../base/core/key.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { MAX_DEPTH } from '../delta-codec.ts';
+import { entriesBelow, type Entry, type MergeStore, type Path } from '../store.ts';
 
 /** The context shared by all values of a merged state. */
 export interface Replica {

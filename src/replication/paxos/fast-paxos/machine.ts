@@ -1,11 +1,11 @@
-import { fastPaxos } from '../../../base/quorum/pairs.js';
-import { parseBallot } from '../ballot.js';
-import { PaxosMachine } from '../single-decree/machine.js';
-import type { PaxosMessage } from '../single-decree/messages.js';
-import { resolveOptions, type PaxosOptions } from '../single-decree/options.js';
-import { parseWith } from '../single-decree/parse.js';
-import type { PaxosState } from '../single-decree/state.js';
-import { acceptFast, fastValueToKeep } from './rules.js';
+import { fastPaxos } from '../../../base/quorum/pairs.ts';
+import { parseBallot } from '../ballot.ts';
+import { PaxosMachine } from '../single-decree/machine.ts';
+import type { PaxosMessage } from '../single-decree/messages.ts';
+import { resolveOptions, type PaxosOptions } from '../single-decree/options.ts';
+import { parseWith } from '../single-decree/parse.ts';
+import type { PaxosState } from '../single-decree/state.ts';
+import { acceptFast, fastValueToKeep } from './rules.ts';
 
 /** Options of {@link createFastPaxos}. **Beta.** @group Machine */
 export interface FastPaxosOptions extends Omit<PaxosOptions, 'quorums'> {

@@ -1,10 +1,10 @@
-import { equalBytes } from '../../../base/core/bytes.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isQuorum } from '../../../base/quorum/decide.js';
-import type { QuorumSystem } from '../../../base/quorum/system.js';
-import { compareBallots } from '../ballot.js';
-import { accept, type Acceptor, type Proposal } from '../single-decree/acceptor.js';
-import type { Promises } from '../single-decree/proposer.js';
+import { equalBytes } from '../../../base/core/bytes.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isQuorum } from '../../../base/quorum/decide.ts';
+import type { QuorumSystem } from '../../../base/quorum/system.ts';
+import { compareBallots } from '../ballot.ts';
+import { accept, type Acceptor, type Proposal } from '../single-decree/acceptor.ts';
+import type { Promises } from '../single-decree/proposer.ts';
 
 /**
  * Phase 2 (b) of Fast Paxos, where proposers send values directly to the acceptors. In the fast round, whose ballot is

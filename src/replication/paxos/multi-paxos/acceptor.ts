@@ -2,17 +2,17 @@
  * The acceptor's side of Multi-Paxos: it promises ballots to candidates (phase 1b), and votes for a leader's entries
  * (phase 2b).
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isBeforeJoining, recordJoinPosition } from '../../consensus/joining.js';
-import { compareBallots, type Ballot } from '../ballot.js';
-import { accept, learn, readVotes, saveChosen, send, write, type Node } from './context.js';
-import { entryBytes, type LogEntry, type Vote } from './entry.js';
-import type { Accept, Prepare, Promised } from './messages.js';
-import { isFarBehind, isPageInFlight, recordPage } from './promise-pages.js';
-import { becomeFollower, isVoter, resetElectionTimer } from './roles.js';
-import { currentMembership, enterBallot, storedIndex } from './state.js';
-import { countVotesThatFit } from './too-large.js';
-import { ballotAt, entryAt, lastIndex } from './vote-log.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isBeforeJoining, recordJoinPosition } from '../../consensus/joining.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
+import { accept, learn, readVotes, saveChosen, send, write, type Node } from './context.ts';
+import { entryBytes, type LogEntry, type Vote } from './entry.ts';
+import type { Accept, Prepare, Promised } from './messages.ts';
+import { isFarBehind, isPageInFlight, recordPage } from './promise-pages.ts';
+import { becomeFollower, isVoter, resetElectionTimer } from './roles.ts';
+import { currentMembership, enterBallot, storedIndex } from './state.ts';
+import { countVotesThatFit } from './too-large.ts';
+import { ballotAt, entryAt, lastIndex } from './vote-log.ts';
 
 const NO_ENTRIES: readonly LogEntry[] = [];
 

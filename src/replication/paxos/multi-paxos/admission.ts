@@ -3,15 +3,15 @@
  * its first (`founding`) record. An initial member announces that identity in an `introduction` message, and collects
  * the replies in `state.introductions`. The other members store the identity in `state.acquaintances`.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { registerIdentity, recordIntroductionReply } from '../../consensus/admission.js';
-import { CLUSTER_ID_KEY } from '../../log/cluster-id.js';
-import { output, send, write, type Node } from './context.js';
-import type { MultiPaxosRecord } from './entry.js';
-import type { Introduction, IntroductionReply } from './messages.js';
-import { isChangingMembers } from './proposer.js';
-import { becomeFollower, otherMembers, otherVoters, resetElectionTimer } from './roles.js';
-import { currentMembership } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { registerIdentity, recordIntroductionReply } from '../../consensus/admission.ts';
+import { CLUSTER_ID_KEY } from '../../log/cluster-id.ts';
+import { output, send, write, type Node } from './context.ts';
+import type { MultiPaxosRecord } from './entry.ts';
+import type { Introduction, IntroductionReply } from './messages.ts';
+import { isChangingMembers } from './proposer.ts';
+import { becomeFollower, otherMembers, otherVoters, resetElectionTimer } from './roles.ts';
+import { currentMembership } from './state.ts';
 
 /** Sends this node's journal identity to the voters that have not replied yet, and sets the timer to resend it. */
 export function introduce(node: Node): void {

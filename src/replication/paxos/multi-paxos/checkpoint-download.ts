@@ -1,10 +1,10 @@
-import { isBytes } from '../../../base/core/bytes.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError, isQuorateError, MalformedError, TimeoutError } from '../../../base/core/errors.js';
-import type { CheckpointPiece } from '../../../base/core/journal.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.js';
-import type { Requests } from '../../../io/requests/request.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError, isQuorateError, MalformedError, TimeoutError } from '../../../base/core/errors.ts';
+import type { CheckpointPiece } from '../../../base/core/journal.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.ts';
+import type { Requests } from '../../../io/requests/request.ts';
 import {
   hasBulkCapacity,
   markLost,
@@ -13,7 +13,7 @@ import {
   recordSent,
   retransmitTimeoutMs,
   type Sender,
-} from '../../consensus/send-window.js';
+} from '../../consensus/send-window.ts';
 
 /**
  * A download fails after this many election timeouts without a chunk. It fails sooner if a member other than the sender

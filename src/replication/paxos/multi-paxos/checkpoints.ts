@@ -2,17 +2,17 @@
  * Snapshot transfer for Multi-Paxos. A lagging member pulls another member's checkpoint (its stored snapshot), by
  * requesting its chunks.
  */
-import { ClosedError, MalformedError } from '../../../base/core/errors.js';
-import type { CheckpointPiece } from '../../../base/core/journal.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkpoint, chunksOf } from '../../../io/driver/checkpoint.js';
-import { advisedPayloadBytes, groupChannelName } from '../../../io/driver/group.js';
-import { openRequests, type Requests } from '../../../io/requests/request.js';
-import type { SentData } from '../../log/link-watch.js';
-import { CheckpointDownload } from './checkpoint-download.js';
-import type { MultiPaxosOutput, SnapshotHeader } from './commands.js';
-import type { ResolvedNodeOptions } from './node-options.js';
-import { encodeRecords, snapshotHeader } from './record-codec.js';
+import { ClosedError, MalformedError } from '../../../base/core/errors.ts';
+import type { CheckpointPiece } from '../../../base/core/journal.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkpoint, chunksOf } from '../../../io/driver/checkpoint.ts';
+import { advisedPayloadBytes, groupChannelName } from '../../../io/driver/group.ts';
+import { openRequests, type Requests } from '../../../io/requests/request.ts';
+import type { SentData } from '../../log/link-watch.ts';
+import { CheckpointDownload } from './checkpoint-download.ts';
+import type { MultiPaxosOutput, SnapshotHeader } from './commands.ts';
+import type { ResolvedNodeOptions } from './node-options.ts';
+import { encodeRecords, snapshotHeader } from './record-codec.ts';
 
 /** The maximum bytes of a checkpoint in one reply. */
 const CHUNK_BYTES = 256 * 1024;

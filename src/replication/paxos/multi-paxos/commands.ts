@@ -2,12 +2,12 @@
  * The interface between the Multi-Paxos machine, which does no I/O, and its host, which owns the journal, the transport
  * and the state machine.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { TermHistory } from '../../consensus/history.js';
-import type { LogMachineCommand, LogMachineOutput, Refusal } from '../../log/log-machine.js';
-import type { Membership } from '../../log/membership.js';
-import type { Ballot } from '../ballot.js';
-import type { LogEntry, MultiPaxosRecord } from './entry.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { TermHistory } from '../../consensus/history.ts';
+import type { LogMachineCommand, LogMachineOutput, Refusal } from '../../log/log-machine.ts';
+import type { Membership } from '../../log/membership.ts';
+import type { Ballot } from '../ballot.ts';
+import type { LogEntry, MultiPaxosRecord } from './entry.ts';
 
 /**
  * The commands that the host gives a Multi-Paxos machine, including the host's answers to the machine's requests.

@@ -2,17 +2,17 @@
  * The context and the basic operations that all parts of Multi-Paxos share: writing records, sending messages and
  * casting votes. Writes are numbered, so that a message can wait until a given write is durable.
  */
-import { assertInvariant } from '../../../base/core/invariant.js';
-import { addEffect, NOTHING } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { FlexibleSystem } from '../../../base/quorum/pairs.js';
-import { idsOf } from '../../../io/driver/members.js';
-import type { PendingEffects } from '../../consensus/turn.js';
-import type { Membership } from '../../log/membership.js';
-import type { MultiPaxosOutput, MultiPaxosRefusal } from './commands.js';
-import { entryBytes, type LogEntry, type MultiPaxosRecord } from './entry.js';
-import type { MultiPaxosMessage } from './messages.js';
-import type { ResolvedMultiPaxosOptions } from './options.js';
+import { assertInvariant } from '../../../base/core/invariant.ts';
+import { addEffect, NOTHING } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { FlexibleSystem } from '../../../base/quorum/pairs.ts';
+import { idsOf } from '../../../io/driver/members.ts';
+import type { PendingEffects } from '../../consensus/turn.ts';
+import type { Membership } from '../../log/membership.ts';
+import type { MultiPaxosOutput, MultiPaxosRefusal } from './commands.ts';
+import { entryBytes, type LogEntry, type MultiPaxosRecord } from './entry.ts';
+import type { MultiPaxosMessage } from './messages.ts';
+import type { ResolvedMultiPaxosOptions } from './options.ts';
 import {
   currentMembership,
   extendAccepted,
@@ -20,8 +20,8 @@ import {
   type MultiPaxosState,
   type PeerState,
   type UnstoredVotes,
-} from './state.js';
-import { addVote, entryAt, spanToRead } from './vote-log.js';
+} from './state.ts';
+import { addVote, entryAt, spanToRead } from './vote-log.ts';
 
 /** The context that is passed to every rule: one node during one step. */
 export interface Node {

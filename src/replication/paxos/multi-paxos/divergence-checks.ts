@@ -2,21 +2,21 @@
  * Sanity checks outside the Multi-Paxos protocol. They detect a member whose journal has lost or changed acknowledged
  * data, for example after a restore from a stale copy.
  */
-import { equalBytes } from '../../../base/core/bytes.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { idsOf } from '../../../io/driver/members.js';
-import { snapshotConflicts, extendHistory, termIn } from '../../consensus/history.js';
-import type { SenderChecks } from '../../log/cluster-gate.js';
-import type { DivergenceChecks } from '../../log/divergence-detector.js';
-import { compareBallots, type Ballot } from '../ballot.js';
-import { computeChecksums, quorumsCheck } from '../quorums-check.js';
-import { hasAlwaysLedAlone } from './admission.js';
-import type { SnapshotHeader } from './commands.js';
-import type { LogEntry, MultiPaxosRecord } from './entry.js';
-import type { Accept, Accepted, MultiPaxosMessage } from './messages.js';
-import type { ResolvedNodeOptions } from './node-options.js';
-import { currentMembership, storedIndex, type MultiPaxosState } from './state.js';
-import { entryAt, storedBallotAt, locateVotes } from './vote-log.js';
+import { equalBytes } from '../../../base/core/bytes.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { idsOf } from '../../../io/driver/members.ts';
+import { snapshotConflicts, extendHistory, termIn } from '../../consensus/history.ts';
+import type { SenderChecks } from '../../log/cluster-gate.ts';
+import type { DivergenceChecks } from '../../log/divergence-detector.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
+import { computeChecksums, quorumsCheck } from '../quorums-check.ts';
+import { hasAlwaysLedAlone } from './admission.ts';
+import type { SnapshotHeader } from './commands.ts';
+import type { LogEntry, MultiPaxosRecord } from './entry.ts';
+import type { Accept, Accepted, MultiPaxosMessage } from './messages.ts';
+import type { ResolvedNodeOptions } from './node-options.ts';
+import { currentMembership, storedIndex, type MultiPaxosState } from './state.ts';
+import { entryAt, storedBallotAt, locateVotes } from './vote-log.ts';
 
 function isCurrentReply({ role, ballot }: MultiPaxosState, message: MultiPaxosMessage): message is Accepted {
   return message.type === 'accepted' && role === 'leader' && compareBallots(message.ballot, ballot) === 0;

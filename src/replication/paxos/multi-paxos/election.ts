@@ -2,15 +2,15 @@
  * Leader election in Multi-Paxos, which is phase 1 for all undecided log indexes at once. A candidate collects
  * promises, along with the acceptors' earlier votes (`state.reported`), and proposes those entries again once it leads.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isQuorum } from '../../../base/quorum/decide.js';
-import { newWindow } from '../../consensus/send-window.js';
-import { ballotAbove, compareBallots, type Ballot } from '../ballot.js';
-import { predatesJoin, promise } from './acceptor.js';
-import { accept, diskStalled, send, type Node } from './context.js';
-import { entryBytes, type LogEntry, type Vote } from './entry.js';
-import type { Promised, Refused } from './messages.js';
-import { propose } from './proposer.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isQuorum } from '../../../base/quorum/decide.ts';
+import { newWindow } from '../../consensus/send-window.ts';
+import { ballotAbove, compareBallots, type Ballot } from '../ballot.ts';
+import { predatesJoin, promise } from './acceptor.ts';
+import { accept, diskStalled, send, type Node } from './context.ts';
+import { entryBytes, type LogEntry, type Vote } from './entry.ts';
+import type { Promised, Refused } from './messages.ts';
+import { propose } from './proposer.ts';
 import {
   becomeFollower,
   endBallot,
@@ -19,9 +19,9 @@ import {
   otherVoters,
   ownsLastBallot,
   resetElectionTimer,
-} from './roles.js';
-import { currentMembership, enterBallot, type PeerState, type PromiseState } from './state.js';
-import { ballotAt, entryAt, lastIndex } from './vote-log.js';
+} from './roles.ts';
+import { currentMembership, enterBallot, type PeerState, type PromiseState } from './state.ts';
+import { ballotAt, entryAt, lastIndex } from './vote-log.ts';
 
 /** A candidate that lacks more entries than this gives up, because it would have to hold them all in memory. */
 const MAX_REPORTED = 1 << 20;

@@ -1,7 +1,7 @@
-import type { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
-import { decodeEntryData, encodeEntryData, kindOfEntry, typeOfEntry } from '../../consensus/log-codec.js';
-import { compareBallots, type Ballot } from '../ballot.js';
-import type { LogEntry } from './entry.js';
+import type { ByteReader, ByteWriter } from '../../../base/codec/bytes.ts';
+import { decodeEntryData, encodeEntryData, kindOfEntry, typeOfEntry } from '../../consensus/log-codec.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
+import type { LogEntry } from './entry.ts';
 
 /*
  * The encoding of entries in messages and in the journal.

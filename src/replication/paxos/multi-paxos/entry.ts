@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { ENTRY_OVERHEAD_BYTES, payloadBytes } from '../../consensus/entry-size.js';
-import type { Membership } from '../../log/membership.js';
-import type { Ballot } from '../ballot.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { ENTRY_OVERHEAD_BYTES, payloadBytes } from '../../consensus/entry-size.ts';
+import type { Membership } from '../../log/membership.ts';
+import type { Ballot } from '../ballot.ts';
 
 /** The fields of every entry. Index and ballot identify an entry, because a ballot has one proposal per index. */
 interface EntryBase {

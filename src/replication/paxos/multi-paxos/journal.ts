@@ -1,12 +1,12 @@
-import type { Journal } from '../../../base/core/journal.js';
-import type { LogOptions } from '../../../base/core/report.js';
-import type { BootstrapOptions } from '../../log/log-options.js';
-import { recoverOwnLog } from '../../consensus/own-journal.js';
-import type { StateMachine } from '../../log/state-machine.js';
-import type { MultiPaxosRecord } from './entry.js';
-import type { ResolvedMultiPaxosOptions } from './options.js';
-import { decodeRecord, encodeRecords, snapshotHeader } from './record-codec.js';
-import { initialState, replay, replaySnapshot, type MultiPaxosState } from './state.js';
+import type { Journal } from '../../../base/core/journal.ts';
+import type { LogOptions } from '../../../base/core/report.ts';
+import type { BootstrapOptions } from '../../log/log-options.ts';
+import { recoverOwnLog } from '../../consensus/own-journal.ts';
+import type { StateMachine } from '../../log/state-machine.ts';
+import type { MultiPaxosRecord } from './entry.ts';
+import type { ResolvedMultiPaxosOptions } from './options.ts';
+import { decodeRecord, encodeRecords, snapshotHeader } from './record-codec.ts';
+import { initialState, replay, replaySnapshot, type MultiPaxosState } from './state.ts';
 
 /**
  * Rebuilds the state from the journal, and restores the state machine from the checkpoint. Later entries are applied

@@ -1,7 +1,7 @@
-import { ApplyRules } from '../../consensus/applying.js';
-import { output, readVotes, type Node } from './context.js';
-import type { LogEntry } from './entry.js';
-import { entriesFrom } from './vote-log.js';
+import { ApplyRules } from '../../consensus/applying.ts';
+import { output, readVotes, type Node } from './context.ts';
+import type { LogEntry } from './entry.ts';
+import { entriesFrom } from './vote-log.ts';
 
 /**
  * The learner role of Multi-Paxos: passes chosen (committed) entries to the state machine. Entries below

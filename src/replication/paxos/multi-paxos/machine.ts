@@ -1,16 +1,16 @@
-import { assertInvariant } from '../../../base/core/invariant.js';
-import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
-import { idsOf } from '../../../io/driver/members.js';
-import { takeEffects, dispatchInput, type TurnRules } from '../../consensus/turn.js';
-import { compareBallots, type Ballot } from '../ballot.js';
-import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.js';
-import { newTurn, output, quorumsOf, handleStored, type Node } from './context.js';
-import type { MultiPaxosRecord } from './entry.js';
-import type { MultiPaxosMessage } from './messages.js';
-import { resolveOptions, type MultiPaxosOptions } from './options.js';
-import { finishTurn, peerChanged, receive, runCommand, wake } from './rules.js';
-import { currentMembership, finishReplay, type MultiPaxosState } from './state.js';
-import { lastIndex } from './vote-log.js';
+import { assertInvariant } from '../../../base/core/invariant.ts';
+import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.ts';
+import { idsOf } from '../../../io/driver/members.ts';
+import { takeEffects, dispatchInput, type TurnRules } from '../../consensus/turn.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
+import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.ts';
+import { newTurn, output, quorumsOf, handleStored, type Node } from './context.ts';
+import type { MultiPaxosRecord } from './entry.ts';
+import type { MultiPaxosMessage } from './messages.ts';
+import { resolveOptions, type MultiPaxosOptions } from './options.ts';
+import { finishTurn, peerChanged, receive, runCommand, wake } from './rules.ts';
+import { currentMembership, finishReplay, type MultiPaxosState } from './state.ts';
+import { lastIndex } from './vote-log.ts';
 
 /** The handler for each kind of input. A turn is the batch of inputs between two calls of `take`. */
 const RULES: TurnRules<Node, MultiPaxosMessage, MultiPaxosCommand> = {

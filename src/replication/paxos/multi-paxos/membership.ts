@@ -1,16 +1,16 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { isQuorum } from '../../../base/quorum/decide.js';
-import { idsOf } from '../../../io/driver/members.js';
-import { isReachable, nextMembers, targetOf, type Membership } from '../../log/membership.js';
-import type { MembershipChange } from '../../log/replicated-log.js';
-import { accept, isRecentlyActive, output, quorumsOf, refuse, type Node } from './context.js';
-import { prepare } from './election.js';
-import { entryBytes } from './entry.js';
-import type { ResolvedMultiPaxosOptions } from './options.js';
-import { isChangingMembers, reachedByQuorum } from './proposer.js';
-import { becomeFollower, isVoter } from './roles.js';
-import { currentMembership, type PendingChange } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { isQuorum } from '../../../base/quorum/decide.ts';
+import { idsOf } from '../../../io/driver/members.ts';
+import { isReachable, nextMembers, targetOf, type Membership } from '../../log/membership.ts';
+import type { MembershipChange } from '../../log/replicated-log.ts';
+import { accept, isRecentlyActive, output, quorumsOf, refuse, type Node } from './context.ts';
+import { prepare } from './election.ts';
+import { entryBytes } from './entry.ts';
+import type { ResolvedMultiPaxosOptions } from './options.ts';
+import { isChangingMembers, reachedByQuorum } from './proposer.ts';
+import { becomeFollower, isVoter } from './roles.ts';
+import { currentMembership, type PendingChange } from './state.ts';
 
 /*
  * The membership is a value in the log, and applies to all later indexes ("Paxos Made Simple", section 3). So any set

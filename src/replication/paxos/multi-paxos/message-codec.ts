@@ -1,11 +1,11 @@
-import type { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
-import type { Codec } from '../../../base/core/codec.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import { LogCodec } from '../../consensus/log-codec.js';
-import type { Ballot } from '../ballot.js';
-import { readBallot, readEntry, writeBallot, writeEntry } from './entry-codec.js';
-import type { LogEntry } from './entry.js';
-import type { Accept, Accepted, MultiPaxosMessage } from './messages.js';
+import type { ByteReader, ByteWriter } from '../../../base/codec/bytes.ts';
+import type { Codec } from '../../../base/core/codec.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { LogCodec } from '../../consensus/log-codec.ts';
+import type { Ballot } from '../ballot.ts';
+import { readBallot, readEntry, writeBallot, writeEntry } from './entry-codec.ts';
+import type { LogEntry } from './entry.ts';
+import type { Accept, Accepted, MultiPaxosMessage } from './messages.ts';
 
 /*
  * Phase 2 messages have their own binary format. Numbers are float64, big endian, so that decoding needs no checks

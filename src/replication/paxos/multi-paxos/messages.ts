@@ -1,7 +1,7 @@
-import type { Introduction, IntroductionReply } from '../../consensus/admission.js';
-import type { EntryOrigin } from '../../consensus/history.js';
-import type { Ballot } from '../ballot.js';
-import type { LogEntry, Vote } from './entry.js';
+import type { Introduction, IntroductionReply } from '../../consensus/admission.ts';
+import type { EntryOrigin } from '../../consensus/history.ts';
+import type { Ballot } from '../ballot.ts';
+import type { LogEntry, Vote } from './entry.ts';
 
 export type { Introduction, IntroductionReply };
 

@@ -1,20 +1,20 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys, defaultUpTo } from '../../../base/core/options.js';
-import { systemSeed } from '../../../base/core/system.js';
-import type { Channel } from '../../../base/core/transport.js';
-import { flexible } from '../../../base/quorum/pairs.js';
-import { resolveSizeOption, maxPayloadBytes } from '../../../io/driver/group.js';
-import type { SetByNode } from '../../log/log-machine-options.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
+import { systemSeed } from '../../../base/core/system.ts';
+import type { Channel } from '../../../base/core/transport.ts';
+import { flexible } from '../../../base/quorum/pairs.ts';
+import { resolveSizeOption, maxPayloadBytes } from '../../../io/driver/group.ts';
+import type { SetByNode } from '../../log/log-machine-options.ts';
 import {
   LOG_NODE_KEYS,
   LOG_TUNING_KEYS,
   resolveLogNodeOptions,
   type LogNodeOptions,
   type ResolvedLogNodeOptions,
-} from '../../log/log-options.js';
-import type { AnyStateMachine, StateMachine } from '../../log/state-machine.js';
-import { multiPaxosCodec } from './message-codec.js';
-import { resolveOptions, type MultiPaxosOptions, type ResolvedMultiPaxosOptions } from './options.js';
+} from '../../log/log-options.ts';
+import type { AnyStateMachine, StateMachine } from '../../log/state-machine.ts';
+import { multiPaxosCodec } from './message-codec.ts';
+import { resolveOptions, type MultiPaxosOptions, type ResolvedMultiPaxosOptions } from './options.ts';
 
 /** Options of a {@link MultiPaxosNode}. */
 export interface MultiPaxosNodeOptions<Result = unknown, Machine = StateMachine<Result>>

@@ -1,18 +1,18 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isQuorum } from '../../../base/quorum/decide.js';
-import type { FlexibleSystem } from '../../../base/quorum/pairs.js';
-import { idsOf } from '../../../io/driver/members.js';
-import type { HostStatus } from '../../log/log-host.js';
-import type { ProtocolDiagnostics } from '../../log/problems.js';
-import type { LogNodeStatus } from '../../log/replicated-log.js';
-import type { Ballot } from '../ballot.js';
-import type { FetchProgress } from './checkpoints.js';
-import type { MultiPaxosRole } from './commands.js';
-import { quorumsOf } from './context.js';
-import { majorities, type ResolvedMultiPaxosOptions } from './options.js';
-import { currentMembership, type MultiPaxosState, type PeerState } from './state.js';
-import { awaitsCheckpoint } from './too-large.js';
-import { lastIndex } from './vote-log.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isQuorum } from '../../../base/quorum/decide.ts';
+import type { FlexibleSystem } from '../../../base/quorum/pairs.ts';
+import { idsOf } from '../../../io/driver/members.ts';
+import type { HostStatus } from '../../log/log-host.ts';
+import type { ProtocolDiagnostics } from '../../log/problems.ts';
+import type { LogNodeStatus } from '../../log/replicated-log.ts';
+import type { Ballot } from '../ballot.ts';
+import type { FetchProgress } from './checkpoints.ts';
+import type { MultiPaxosRole } from './commands.ts';
+import { quorumsOf } from './context.ts';
+import { majorities, type ResolvedMultiPaxosOptions } from './options.ts';
+import { currentMembership, type MultiPaxosState, type PeerState } from './state.ts';
+import { awaitsCheckpoint } from './too-large.ts';
+import { lastIndex } from './vote-log.ts';
 
 /**
  * The status of a {@link MultiPaxosNode} at the time of the call. Plain data, suitable for a status page or metrics.

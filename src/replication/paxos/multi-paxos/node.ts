@@ -1,35 +1,35 @@
-import type { EndpointSource } from '../../../traffic/members/member-source.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { trySend, type DropReason } from '../../../base/core/transport.js';
-import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { requireJournalOwner } from '../../../io/driver/group.js';
-import { idsOf, type Member } from '../../../io/driver/members.js';
-import { callListeners } from '../../../io/driver/node-events.js';
-import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
-import { payloadBytes } from '../../consensus/entry-size.js';
-import { commitRoleOf } from '../../log/commit-notices.js';
-import { divergedError } from '../../log/log-errors.js';
-import { LogHost } from '../../log/log-host.js';
-import type { Membership } from '../../log/membership.js';
-import { IdentityAnnouncer } from '../../log/identity-announcer.js';
-import type { LogEndpointsOptions } from '../../log/member-sources.js';
-import type { ReadyOptions } from '../../log/ready.js';
+import type { EndpointSource } from '../../../traffic/members/member-source.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { trySend, type DropReason } from '../../../base/core/transport.ts';
+import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
+import { requireJournalOwner } from '../../../io/driver/group.ts';
+import { idsOf, type Member } from '../../../io/driver/members.ts';
+import { callListeners } from '../../../io/driver/node-events.ts';
+import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.ts';
+import { payloadBytes } from '../../consensus/entry-size.ts';
+import { commitRoleOf } from '../../log/commit-notices.ts';
+import { divergedError } from '../../log/log-errors.ts';
+import { LogHost } from '../../log/log-host.ts';
+import type { Membership } from '../../log/membership.ts';
+import { IdentityAnnouncer } from '../../log/identity-announcer.ts';
+import type { LogEndpointsOptions } from '../../log/member-sources.ts';
+import type { ReadyOptions } from '../../log/ready.ts';
 import type {
   ChangeMembersOptions,
   LogNodeEvents,
   MembershipRequest,
   ReplicatedLog,
-} from '../../log/replicated-log.js';
-import { roundNumber } from '../../log/round-trips.js';
-import type { AnyStateMachine } from '../../log/state-machine.js';
-import type { Ballot } from '../ballot.js';
-import { CheckpointTransfers } from './checkpoints.js';
-import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole, SnapshotHeader } from './commands.js';
-import { entriesBytes, type LogEntry, type MultiPaxosRecord } from './entry.js';
-import { bootstrap, recover } from './journal.js';
-import { MultiPaxosMachine } from './machine.js';
-import { canReach } from './membership.js';
-import type { MultiPaxosMessage } from './messages.js';
+} from '../../log/replicated-log.ts';
+import { roundNumber } from '../../log/round-trips.ts';
+import type { AnyStateMachine } from '../../log/state-machine.ts';
+import type { Ballot } from '../ballot.ts';
+import { CheckpointTransfers } from './checkpoints.ts';
+import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole, SnapshotHeader } from './commands.ts';
+import { entriesBytes, type LogEntry, type MultiPaxosRecord } from './entry.ts';
+import { bootstrap, recover } from './journal.ts';
+import { MultiPaxosMachine } from './machine.ts';
+import { canReach } from './membership.ts';
+import type { MultiPaxosMessage } from './messages.ts';
 import {
   createDivergenceChecks,
   recordApplied,
@@ -37,13 +37,13 @@ import {
   LogSampler,
   createSenderChecks,
   takeCommitMarker,
-} from './divergence-checks.js';
-import { resolveNodeOptions, type MultiPaxosNodeOptions, type ResolvedNodeOptions } from './node-options.js';
-import { machineStatus, quorumsStatus, diagnosticsOf, type MultiPaxosNodeStatus } from './node-status.js';
-import { parseMultiPaxosMessage } from './parse.js';
-import { decodeEntry, encodeRecords, snapshotHeader } from './record-codec.js';
-import { currentMembership, type MultiPaxosState } from './state.js';
-import { lowestVoteNumberFrom } from './vote-log.js';
+} from './divergence-checks.ts';
+import { resolveNodeOptions, type MultiPaxosNodeOptions, type ResolvedNodeOptions } from './node-options.ts';
+import { machineStatus, quorumsStatus, diagnosticsOf, type MultiPaxosNodeStatus } from './node-status.ts';
+import { parseMultiPaxosMessage } from './parse.ts';
+import { decodeEntry, encodeRecords, snapshotHeader } from './record-codec.ts';
+import { currentMembership, type MultiPaxosState } from './state.ts';
+import { lowestVoteNumberFrom } from './vote-log.ts';
 
 /** The events of a {@link MultiPaxosNode}, with the arguments of their listeners. */
 export interface MultiPaxosNodeEvents extends LogNodeEvents {

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { majority } from '../../../base/quorum/majority.js';
-import type { FlexibleSystem } from '../../../base/quorum/pairs.js';
-import { resolveLogMachineOptions, type LogMachineOptions } from '../../log/log-machine-options.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { majority } from '../../../base/quorum/majority.ts';
+import type { FlexibleSystem } from '../../../base/quorum/pairs.ts';
+import { resolveLogMachineOptions, type LogMachineOptions } from '../../log/log-machine-options.ts';
 
 /** Options of a {@link MultiPaxosMachine}. */
 export interface MultiPaxosOptions extends LogMachineOptions {

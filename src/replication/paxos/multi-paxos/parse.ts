@@ -1,12 +1,12 @@
 /** Validates the Multi-Paxos messages that arrive from other nodes, before the protocol sees them. */
-import { isBytes } from '../../../base/core/bytes.js';
-import { isCount } from '../../../base/core/parsing.js';
-import { count, identity, parseKind, parseList, type ParsersByType } from '../../consensus/fields.js';
-import { parseOrigin } from '../../consensus/history.js';
-import { parseMembership } from '../../log/membership.js';
-import { compareBallots, parseBallot, type Ballot } from '../ballot.js';
-import type { LogEntry, Vote } from './entry.js';
-import type { Accept, Accepted, MultiPaxosMessage, Prepare, Promised } from './messages.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { isCount } from '../../../base/core/parsing.ts';
+import { count, identity, parseKind, parseList, type ParsersByType } from '../../consensus/fields.ts';
+import { parseOrigin } from '../../consensus/history.ts';
+import { parseMembership } from '../../log/membership.ts';
+import { compareBallots, parseBallot, type Ballot } from '../ballot.ts';
+import type { LogEntry, Vote } from './entry.ts';
+import type { Accept, Accepted, MultiPaxosMessage, Prepare, Promised } from './messages.ts';
 
 /** The maximum number of entries or votes in one message. This library's senders stay far below the limit. */
 const MAX_ENTRIES = 1 << 20;

@@ -3,13 +3,13 @@
  * progress in `state.promisePaging`. This file limits that traffic. A large page is resent only with backoff, and a
  * candidate that is far behind is ignored, so that a more up-to-date member wins.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { ENTRY_OVERHEAD_BYTES } from '../../consensus/entry-size.js';
-import { compareBallots } from '../ballot.js';
-import type { Node } from './context.js';
-import { entryBytes } from './entry.js';
-import type { Prepare, Promised } from './messages.js';
-import { isVoter, ownsLastBallot } from './roles.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { ENTRY_OVERHEAD_BYTES } from '../../consensus/entry-size.ts';
+import { compareBallots } from '../ballot.ts';
+import type { Node } from './context.ts';
+import { entryBytes } from './entry.ts';
+import type { Prepare, Promised } from './messages.ts';
+import { isVoter, ownsLastBallot } from './roles.ts';
 
 /** A page of up to this size is cheap enough to send at every request. */
 const SMALL_PAGE_BYTES = 2048;

@@ -2,10 +2,10 @@
  * The leader's side of Multi-Paxos (phase 2): it proposes entries, replicates them, and counts the votes.
  * `state.openBytes` is the size of the proposals that are not yet chosen, durable and applied.
  */
-import { committedIndex, isQuorum } from '../../../base/quorum/decide.js';
-import type { QuorumSystem } from '../../../base/quorum/system.js';
-import { payloadBytes } from '../../consensus/entry-size.js';
-import { trackRound } from '../../consensus/lease.js';
+import { committedIndex, isQuorum } from '../../../base/quorum/decide.ts';
+import type { QuorumSystem } from '../../../base/quorum/system.ts';
+import { payloadBytes } from '../../consensus/entry-size.ts';
+import { trackRound } from '../../consensus/lease.ts';
 import {
   CATCH_UP_MESSAGES,
   detectLoss,
@@ -14,7 +14,7 @@ import {
   markLost,
   recordAcknowledged,
   recordSent,
-} from '../../consensus/send-window.js';
+} from '../../consensus/send-window.ts';
 import {
   castVote,
   trackUnstoredVotes,
@@ -27,13 +27,13 @@ import {
   saveChosen,
   send,
   type Node,
-} from './context.js';
-import { entriesBytes, entryBytes, type LogEntry } from './entry.js';
-import type { Accepted } from './messages.js';
-import { becomeFollower } from './roles.js';
-import { currentMembership, storedIndex, type PeerState } from './state.js';
-import { entriesThatFitPeer, awaitsCheckpoint } from './too-large.js';
-import { entriesFrom, entryAt } from './vote-log.js';
+} from './context.ts';
+import { entriesBytes, entryBytes, type LogEntry } from './entry.ts';
+import type { Accepted } from './messages.ts';
+import { becomeFollower } from './roles.ts';
+import { currentMembership, storedIndex, type PeerState } from './state.ts';
+import { entriesThatFitPeer, awaitsCheckpoint } from './too-large.ts';
+import { entriesFrom, entryAt } from './vote-log.ts';
 
 const NO_ENTRIES: readonly LogEntry[] = [];
 

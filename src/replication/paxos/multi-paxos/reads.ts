@@ -1,7 +1,7 @@
-import { leaseHolds } from '../../consensus/lease.js';
-import { ReadRules } from '../../consensus/reads.js';
-import { output, refuse, send, type Node } from './context.js';
-import { reachedByQuorum, startRound } from './proposer.js';
+import { leaseHolds } from '../../consensus/lease.ts';
+import { ReadRules } from '../../consensus/reads.ts';
+import { output, refuse, send, type Node } from './context.ts';
+import { reachedByQuorum, startRound } from './proposer.ts';
 
 /**
  * Linearizable reads without a log entry. If a phase 2 quorum answers a leader's heartbeat, no higher ballot can have

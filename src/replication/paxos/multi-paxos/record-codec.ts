@@ -1,18 +1,18 @@
-import { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { copyBytes } from '../../../base/core/bytes.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import type { JournalRecord } from '../../../base/core/journal.js';
-import { isCount } from '../../../base/core/parsing.js';
-import { count, identity, nodeId, parseFields, parseKind, bool, type ParsersByType } from '../../consensus/fields.js';
-import { parseHistoryField } from '../../consensus/history.js';
-import { parseMembership } from '../../log/membership.js';
-import { HeaderCodec } from '../../log/snapshot-header.js';
-import { parseBallotOrNone } from '../ballot.js';
-import type { SnapshotHeader } from './commands.js';
-import { readBallot, readEntry, writeBallot, writeEntry } from './entry-codec.js';
-import type { LogEntry, MultiPaxosRecord, VoteRecord } from './entry.js';
-import { parseVote, logIndex } from './parse.js';
+import { ByteReader, ByteWriter } from '../../../base/codec/bytes.ts';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { copyBytes } from '../../../base/core/bytes.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import type { JournalRecord } from '../../../base/core/journal.ts';
+import { isCount } from '../../../base/core/parsing.ts';
+import { count, identity, nodeId, parseFields, parseKind, bool, type ParsersByType } from '../../consensus/fields.ts';
+import { parseHistoryField } from '../../consensus/history.ts';
+import { parseMembership } from '../../log/membership.ts';
+import { HeaderCodec } from '../../log/snapshot-header.ts';
+import { parseBallotOrNone } from '../ballot.ts';
+import type { SnapshotHeader } from './commands.ts';
+import { readBallot, readEntry, writeBallot, writeEntry } from './entry-codec.ts';
+import type { LogEntry, MultiPaxosRecord, VoteRecord } from './entry.ts';
+import { parseVote, logIndex } from './parse.ts';
 
 /*
  * Nearly all records are votes, so votes have their own binary format. A vote's number is its index in the journal.

@@ -1,9 +1,9 @@
 /** A Multi-Paxos node's role in the cluster: whether it votes, its election timer, and its transition to follower. */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { nextRandom } from '../../../base/core/random.js';
-import { idsOf } from '../../../io/driver/members.js';
-import { output, refuse, type Node } from './context.js';
-import { currentMembership } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { nextRandom } from '../../../base/core/random.ts';
+import { idsOf } from '../../../io/driver/members.ts';
+import { output, refuse, type Node } from './context.ts';
+import { currentMembership } from './state.ts';
 
 /**
  * How many times longer than a voter a non-voter waits before it campaigns. Non-voters must be able to lead, because

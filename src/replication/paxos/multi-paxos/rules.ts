@@ -3,10 +3,10 @@
  * emitted together. In an introduction, an initial member announces the identity of its journal; the member is
  * `admitted` to the protocol once the other voters have confirmed that identity.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { honourOldLease } from '../../consensus/lease.js';
-import { compareBallots } from '../ballot.js';
-import { CANDIDATE_READER, handleAccept, handlePrepare, handleCandidateLogRead, sendAccepted } from './acceptor.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { honourOldLease } from '../../consensus/lease.ts';
+import { compareBallots } from '../ballot.ts';
+import { CANDIDATE_READER, handleAccept, handlePrepare, handleCandidateLogRead, sendAccepted } from './acceptor.ts';
 import {
   deny,
   handleIntroduction,
@@ -14,13 +14,13 @@ import {
   hasAlwaysLedAlone,
   introduce,
   saveClusterId,
-} from './admission.js';
-import type { MultiPaxosCommand } from './commands.js';
-import { saveBallots, type Node } from './context.js';
-import { askForPromises, campaign, handlePreVote, handlePromised, handleRefused, leadIfAlone } from './election.js';
-import { applyRules } from './learner.js';
-import { advanceMembership, cancelChange, changeMembers, reelectIfMembersChanged } from './membership.js';
-import type { Accept, Accepted, Introduction, IntroductionReply, MultiPaxosMessage, Prepare } from './messages.js';
+} from './admission.ts';
+import type { MultiPaxosCommand } from './commands.ts';
+import { saveBallots, type Node } from './context.ts';
+import { askForPromises, campaign, handlePreVote, handlePromised, handleRefused, leadIfAlone } from './election.ts';
+import { applyRules } from './learner.ts';
+import { advanceMembership, cancelChange, changeMembers, reelectIfMembersChanged } from './membership.ts';
+import type { Accept, Accepted, Introduction, IntroductionReply, MultiPaxosMessage, Prepare } from './messages.ts';
 import {
   advanceChosen,
   checkQuorum,
@@ -32,9 +32,9 @@ import {
   replicate,
   resetInflight,
   settleOpenBytes,
-} from './proposer.js';
-import { reads } from './reads.js';
-import { otherMembers, resetElectionTimer } from './roles.js';
+} from './proposer.ts';
+import { reads } from './reads.ts';
+import { otherMembers, resetElectionTimer } from './roles.ts';
 import {
   handleCompacted,
   fetchCheckpoint,
@@ -42,10 +42,10 @@ import {
   handleInstalled,
   handleSnapshotTaken,
   storeSnapshot,
-} from './snapshots.js';
-import { evictSettled, type PeerState } from './state.js';
-import { handleOversizedEntries } from './too-large.js';
-import { inLogOrder } from './vote-log.js';
+} from './snapshots.ts';
+import { evictSettled, type PeerState } from './state.ts';
+import { handleOversizedEntries } from './too-large.ts';
+import { inLogOrder } from './vote-log.ts';
 
 /** Dispatches a message to the proposer, acceptor or learner. */
 export function receive(node: Node, from: NodeId, message: MultiPaxosMessage): void {

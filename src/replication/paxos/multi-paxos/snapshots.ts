@@ -2,17 +2,17 @@
  * Log compaction in Multi-Paxos. A node stores its own snapshot as a journal checkpoint, or installs another member's
  * checkpoint when it has fallen too far behind.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { firstToKeep } from '../../log/compaction.js';
-import type { Membership } from '../../log/membership.js';
-import { compareBallots } from '../ballot.js';
-import { checkpointRecords } from './admission.js';
-import type { Kept } from './commands.js';
-import { isRecentlyActive, output, useMembership, type CheckpointSource, type Node } from './context.js';
-import type { Truncated } from './messages.js';
-import { becomeFollower } from './roles.js';
-import { extendAccepted, membershipAt, resetToSnapshot, storedIndex } from './state.js';
-import { compact, lowestVoteNumberFrom } from './vote-log.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { firstToKeep } from '../../log/compaction.ts';
+import type { Membership } from '../../log/membership.ts';
+import { compareBallots } from '../ballot.ts';
+import { checkpointRecords } from './admission.ts';
+import type { Kept } from './commands.ts';
+import { isRecentlyActive, output, useMembership, type CheckpointSource, type Node } from './context.ts';
+import type { Truncated } from './messages.ts';
+import { becomeFollower } from './roles.ts';
+import { extendAccepted, membershipAt, resetToSnapshot, storedIndex } from './state.ts';
+import { compact, lowestVoteNumberFrom } from './vote-log.ts';
 
 /** Records that the host took a snapshot of the state machine. */
 export function handleSnapshotTaken({ state }: Node, index: number): void {

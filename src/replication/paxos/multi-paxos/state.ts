@@ -1,14 +1,14 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { seedRandom, streamOf } from '../../../base/core/random.js';
-import { RECENT_BYTES } from '../../consensus/retention.js';
-import type { SendWindow } from '../../consensus/send-window.js';
-import type { LogMachineState } from '../../consensus/state.js';
-import type { Membership } from '../../log/membership.js';
-import type { MembershipChange } from '../../log/replicated-log.js';
-import { compareBallots, type Ballot } from '../ballot.js';
-import type { MultiPaxosRole, SnapshotHeader } from './commands.js';
-import type { MultiPaxosRecord, Vote, VoteRecord } from './entry.js';
-import { resolveOptions, type MultiPaxosOptions } from './options.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { seedRandom, streamOf } from '../../../base/core/random.ts';
+import { RECENT_BYTES } from '../../consensus/retention.ts';
+import type { SendWindow } from '../../consensus/send-window.ts';
+import type { LogMachineState } from '../../consensus/state.ts';
+import type { Membership } from '../../log/membership.ts';
+import type { MembershipChange } from '../../log/replicated-log.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
+import type { MultiPaxosRole, SnapshotHeader } from './commands.ts';
+import type { MultiPaxosRecord, Vote, VoteRecord } from './entry.ts';
+import { resolveOptions, type MultiPaxosOptions } from './options.ts';
 import {
   compact,
   emptyVotes,
@@ -19,7 +19,7 @@ import {
   evictIfOverLimit,
   addVote,
   type VoteLog,
-} from './vote-log.js';
+} from './vote-log.ts';
 
 /** Everything that a node of Multi-Paxos knows: plain data. @group Machine */
 export interface MultiPaxosState extends LogMachineState {

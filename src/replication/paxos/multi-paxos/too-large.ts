@@ -1,10 +1,10 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isQuorum } from '../../../base/quorum/decide.js';
-import { entriesThatFit } from '../../consensus/entry-size.js';
-import { isRecentlyActive, output, type Node } from './context.js';
-import { entryBytes, type LogEntry, type Vote } from './entry.js';
-import { becomeFollower } from './roles.js';
-import type { PeerState } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isQuorum } from '../../../base/quorum/decide.ts';
+import { entriesThatFit } from '../../consensus/entry-size.ts';
+import { isRecentlyActive, output, type Node } from './context.ts';
+import { entryBytes, type LogEntry, type Vote } from './entry.ts';
+import { becomeFollower } from './roles.ts';
+import type { PeerState } from './state.ts';
 
 /*
  * Members may have different message size limits, and the log may hold an entry that exceeds a member's current limit.

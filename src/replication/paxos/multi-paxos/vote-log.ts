@@ -1,5 +1,5 @@
-import { compareBallots, type Ballot } from '../ballot.js';
-import { entryBytes, type LogEntry } from './entry.js';
+import { compareBallots, type Ballot } from '../ballot.ts';
+import { entryBytes, type LogEntry } from './entry.ts';
 
 /**
  * An acceptor's latest vote for each log index. Plain data. An index may have no vote, since entries arrive in any

@@ -2,16 +2,16 @@
  * The acceptor of CASPaxos. Every request names a register and a ballot (`OfRegister`). A proposal may also carry a
  * `next` ballot to promise, which lets the proposer skip phase 1 of its next change.
  */
-import { sizeOf } from '../../../base/codec/plain-size.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { compareBallots, type Ballot } from '../ballot.js';
-import { isDiskBehind, send, write, type Context } from './context.js';
-import { noteContender, releaseContender } from './fairness.js';
-import { contentOf, NOTHING_ACCEPTED, type OfRegister, type Proposal } from './messages.js';
-import { fromPatch, hasLargeTable } from './patches.js';
-import { fail, finishWatchingReads } from './round.js';
-import { observe, promisedFor } from './state.js';
-import { getOwn } from './value.js';
+import { sizeOf } from '../../../base/codec/plain-size.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
+import { isDiskBehind, send, write, type Context } from './context.ts';
+import { noteContender, releaseContender } from './fairness.ts';
+import { contentOf, NOTHING_ACCEPTED, type OfRegister, type Proposal } from './messages.ts';
+import { fromPatch, hasLargeTable } from './patches.ts';
+import { fail, finishWatchingReads } from './round.ts';
+import { observe, promisedFor } from './state.ts';
+import { getOwn } from './value.ts';
 
 /** Reports the accepted value without making a promise. */
 export function handleRead(context: Context, from: NodeId, { key, ballot, known }: OfRegister): void {

@@ -1,14 +1,14 @@
 /** Computes a CASPaxos register's next value, by running the requested change functions on its current value. */
-import { sizeOf } from '../../../base/codec/plain-size.js';
-import { describeValue } from '../../../base/core/errors.js';
-import { isPromise } from '../../../base/core/callback-results.js';
-import { isError } from '../../../base/core/reason.js';
-import type { Once, RegisterFailure } from './commands.js';
-import { smallestLimit, type Context } from './context.js';
-import { contentOf, type Accepted } from './messages.js';
-import { ClientTable } from './once.js';
-import type { ResolvedRegisterOptions } from './options.js';
-import { deepCopy, getOwn } from './value.js';
+import { sizeOf } from '../../../base/codec/plain-size.ts';
+import { describeValue } from '../../../base/core/errors.ts';
+import { isPromise } from '../../../base/core/callback-results.ts';
+import { isError } from '../../../base/core/reason.ts';
+import type { Once, RegisterFailure } from './commands.ts';
+import { smallestLimit, type Context } from './context.ts';
+import { contentOf, type Accepted } from './messages.ts';
+import { ClientTable } from './once.ts';
+import type { ResolvedRegisterOptions } from './options.ts';
+import { deepCopy, getOwn } from './value.ts';
 
 /** An operation on a register, requested by the host or by the node itself. @group Machine */
 export interface Change {

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/core/node-id.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
 
 /** Identifies a change, so that a retry on any node, for example after an unknown outcome, is applied at most once. */
 export interface Once {

@@ -2,22 +2,22 @@
  * The context and the basic operations that all parts of the CASPaxos machine share: writing records, sending, and
  * picking ballots. An item is one request or reply about one register, and a message carries many items.
  */
-import { sizeOf } from '../../../base/codec/plain-size.js';
-import type { Decision, Outgoing } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { nextRandom } from '../../../base/core/random.js';
-import { ballotAbove, type Ballot } from '../ballot.js';
-import type { RegisterOutput } from './commands.js';
-import type { KeyOrder } from './key-order.js';
-import type { ItemsMessage, ItemType, RegisterItems, RegisterMessage, Registers } from './messages.js';
-import type { ResolvedRegisterOptions } from './options.js';
+import { sizeOf } from '../../../base/codec/plain-size.ts';
+import type { Decision, Outgoing } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { nextRandom } from '../../../base/core/random.ts';
+import { ballotAbove, type Ballot } from '../ballot.ts';
+import type { RegisterOutput } from './commands.ts';
+import type { KeyOrder } from './key-order.ts';
+import type { ItemsMessage, ItemType, RegisterItems, RegisterMessage, Registers } from './messages.ts';
+import type { ResolvedRegisterOptions } from './options.ts';
 import {
   assertKeepsPromises,
   replayRegister,
   type RegisterRecord,
   type RegisterState,
   type UnstoredTurn,
-} from './state.js';
+} from './state.ts';
 
 /** Items of one type for one receiver, sent as one message. */
 interface Bundle {

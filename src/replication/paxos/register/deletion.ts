@@ -1,10 +1,10 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { compareBallots } from '../ballot.js';
-import { scheduleCollection, send, write, type Context } from './context.js';
-import type { Content, OfRegister } from './messages.js';
-import { CLIENT_PREFIX } from './once.js';
-import { submit, type FastPath } from './round.js';
-import { getOwn } from './value.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { compareBallots } from '../ballot.ts';
+import { scheduleCollection, send, write, type Context } from './context.ts';
+import type { Content, OfRegister } from './messages.ts';
+import { CLIENT_PREFIX } from './once.ts';
+import { submit, type FastPath } from './round.ts';
+import { getOwn } from './value.ts';
 
 /*
  * A deleted register stays as a tombstone, with the value null. The tombstone is garbage-collected (CASPaxos paper,

@@ -1,7 +1,7 @@
-import { OverloadedError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { RegisterOutput } from './commands.js';
-import type { ResolvedRegisterOptions } from './options.js';
+import { OverloadedError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { RegisterOutput } from './commands.ts';
+import type { ResolvedRegisterOptions } from './options.ts';
 
 /**
  * A change function threw, or returned a value that cannot be stored; the register is unchanged. Code

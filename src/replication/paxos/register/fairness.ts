@@ -4,11 +4,11 @@
  * its prepare request how long its changes have waited, and proposers with younger changes pause until it has
  * proposed. A pause only delays requests, so safety does not depend on it.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { exponentialMs } from '../../../base/waiting/index.js';
-import type { Context } from './context.js';
-import { retryTimer, type Round } from './round.js';
-import { getOwn } from './value.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { exponentialMs } from '../../../base/waiting/index.ts';
+import type { Context } from './context.ts';
+import { retryTimer, type Round } from './round.ts';
+import { getOwn } from './value.ts';
 
 /**
  * How long changes wait before they claim priority. Each turn costs a phase 1, so a busy proposer keeps the register for

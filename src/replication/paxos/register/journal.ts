@@ -1,14 +1,14 @@
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import type { Journal, JournalRecord } from '../../../base/core/journal.js';
-import { decodeBlocks } from '../../../io/driver/blocks.js';
-import { foreignJournalError } from '../../../io/driver/group.js';
-import type { MemberListCheck } from '../../../io/driver/member-list-check.js';
-import { recordChunks } from '../../../io/driver/record-checkpoints.js';
-import { replayGroup } from '../../../io/driver/replay-group.js';
-import type { RegisterOptions } from './options.js';
-import { parseRecord } from './parse.js';
-import { initialRegisterState, recordsOf, replayRegister, type RegisterRecord, type RegisterState } from './state.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import type { Journal, JournalRecord } from '../../../base/core/journal.ts';
+import { decodeBlocks } from '../../../io/driver/blocks.ts';
+import { foreignJournalError } from '../../../io/driver/group.ts';
+import type { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import { recordChunks } from '../../../io/driver/record-checkpoints.ts';
+import { replayGroup } from '../../../io/driver/replay-group.ts';
+import type { RegisterOptions } from './options.ts';
+import { parseRecord } from './parse.ts';
+import { initialRegisterState, recordsOf, replayRegister, type RegisterRecord, type RegisterState } from './state.ts';
 
 /*
  * The journal format of a `RegisterNode`. A record is a MessagePack value. A checkpoint is a sequence of records that

@@ -1,4 +1,4 @@
-import { countWhile } from '../../../base/collections/search.js';
+import { countWhile } from '../../../base/collections/search.ts';
 
 /**
  * The sorted keys of all registers, so that recovery can send the registers in pages without sorting for each page.

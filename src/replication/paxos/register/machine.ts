@@ -1,11 +1,11 @@
-import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
-import { dispatchInput, type TurnRules } from '../../consensus/turn.js';
-import type { RegisterCommand, RegisterOutput } from './commands.js';
-import { newTurn, handleStored, takeMessages, type Context } from './context.js';
-import type { RegisterMessage } from './messages.js';
-import { resolveRegisterOptions, type RegisterOptions } from './options.js';
-import { finishTurn, receive, runCommand, wake } from './rules.js';
-import type { RegisterRecord, RegisterState } from './state.js';
+import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.ts';
+import { dispatchInput, type TurnRules } from '../../consensus/turn.ts';
+import type { RegisterCommand, RegisterOutput } from './commands.ts';
+import { newTurn, handleStored, takeMessages, type Context } from './context.ts';
+import type { RegisterMessage } from './messages.ts';
+import { resolveRegisterOptions, type RegisterOptions } from './options.ts';
+import { finishTurn, receive, runCommand, wake } from './rules.ts';
+import type { RegisterRecord, RegisterState } from './state.ts';
 
 /** The handler for each kind of input. A turn is the batch of inputs between two calls of `take`. */
 const RULES: TurnRules<Context, RegisterMessage, RegisterCommand> = {

@@ -2,7 +2,7 @@
  * The messages of CASPaxos, which replicates independent registers without a log. Sections refer to the paper
  * "CASPaxos: Replicated State Machines without logs".
  */
-import type { Ballot } from '../ballot.js';
+import type { Ballot } from '../ballot.ts';
 
 /**
  * What an acceptor has accepted for a register. `accepted` and `value` are `null` if it has accepted nothing.

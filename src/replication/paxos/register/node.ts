@@ -1,42 +1,42 @@
-import { sizeOf } from '../../../base/codec/plain-size.js';
-import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
-import type { FixedMembers } from '../../../base/core/members.js';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
-import { reporter, type ReportOptions } from '../../../base/core/report.js';
-import { systemSeed } from '../../../base/core/system.js';
-import type { Channel } from '../../../base/core/transport.js';
-import { sleepInBackground } from '../../../base/waiting/index.js';
-import { Lifetime } from '../../../base/waiting/lifetime.js';
-import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
-import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { resolveSizeOption, maxPayloadBytes } from '../../../io/driver/group.js';
-import { setAddresses } from '../../../io/driver/member-addresses.js';
-import { MemberListCheck } from '../../../io/driver/member-list-check.js';
-import type { Member } from '../../../io/driver/members.js';
-import { callListeners, emitFailure } from '../../../io/driver/node-events.js';
-import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../io/driver/node-options.js';
-import { RecordCheckpoints } from '../../../io/driver/record-checkpoints.js';
-import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
-import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
-import { waitUntilReady, type ReadyOptions } from '../../log/ready.js';
-import { findQuorumProblems } from '../quorum-problems.js';
-import { computeChecksums, quorumsCheck } from '../quorums-check.js';
-import type { Once, RegisterCommand, RegisterOutput } from './commands.js';
-import { callError, type CallType } from './errors.js';
-import { encodeCheckpoint, encodeRecords, recoverRegisters } from './journal.js';
-import { RegisterMachine } from './machine.js';
-import type { RegisterMessage } from './messages.js';
+import { sizeOf } from '../../../base/codec/plain-size.ts';
+import { ClosedError, InvalidOptionError } from '../../../base/core/errors.ts';
+import type { FixedMembers } from '../../../base/core/members.ts';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { systemSeed } from '../../../base/core/system.ts';
+import type { Channel } from '../../../base/core/transport.ts';
+import { sleepInBackground } from '../../../base/waiting/index.ts';
+import { Lifetime } from '../../../base/waiting/lifetime.ts';
+import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.ts';
+import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
+import { resolveSizeOption, maxPayloadBytes } from '../../../io/driver/group.ts';
+import { setAddresses } from '../../../io/driver/member-addresses.ts';
+import { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import type { Member } from '../../../io/driver/members.ts';
+import { callListeners, emitFailure } from '../../../io/driver/node-events.ts';
+import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../io/driver/node-options.ts';
+import { RecordCheckpoints } from '../../../io/driver/record-checkpoints.ts';
+import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.ts';
+import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.ts';
+import { waitUntilReady, type ReadyOptions } from '../../log/ready.ts';
+import { findQuorumProblems } from '../quorum-problems.ts';
+import { computeChecksums, quorumsCheck } from '../quorums-check.ts';
+import type { Once, RegisterCommand, RegisterOutput } from './commands.ts';
+import { callError, type CallType } from './errors.ts';
+import { encodeCheckpoint, encodeRecords, recoverRegisters } from './journal.ts';
+import { RegisterMachine } from './machine.ts';
+import type { RegisterMessage } from './messages.ts';
 import {
   MAX_MS,
   resolveRegisterOptions,
   type ChangeFunctions,
   type RegisterOptions,
   type ResolvedRegisterOptions,
-} from './options.js';
-import { isRegisterKey, parseRegisterMessage } from './parse.js';
-import type { RegisterRecord, RegisterState } from './state.js';
-import { deepCopy, getOwn } from './value.js';
+} from './options.ts';
+import { isRegisterKey, parseRegisterMessage } from './parse.ts';
+import type { RegisterRecord, RegisterState } from './state.ts';
+import { deepCopy, getOwn } from './value.ts';
 
 /** Options of a {@link RegisterNode}. */
 export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFunctions>

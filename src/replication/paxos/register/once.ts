@@ -2,11 +2,11 @@
  * Deduplicates retried changes (the option `once`). Along with its value, a register stores each recent client's last
  * sequence number, and as many of their results as fit.
  */
-import { sizeOf } from '../../../base/codec/plain-size.js';
-import type { Result } from './changes.js';
-import type { Once } from './commands.js';
-import type { Content } from './messages.js';
-import type { ResolvedRegisterOptions } from './options.js';
+import { sizeOf } from '../../../base/codec/plain-size.ts';
+import type { Result } from './changes.ts';
+import type { Once } from './commands.ts';
+import type { Content } from './messages.ts';
+import type { ResolvedRegisterOptions } from './options.ts';
 
 /**
  * A register's `applied` map holds the last change of each proposer and each client. Client keys get this prefix. Node

@@ -2,9 +2,9 @@
  * Validates the messages and journal records of the CASPaxos registers. Each small parser is named after the field that
  * it checks, and returns `undefined` for an invalid value.
  */
-import { sizeOf } from '../../../base/codec/plain-size.js';
-import { isNodeId } from '../../../base/core/node-id.js';
-import { isCount } from '../../../base/core/parsing.js';
+import { sizeOf } from '../../../base/codec/plain-size.ts';
+import { isNodeId } from '../../../base/core/node-id.ts';
+import { isCount } from '../../../base/core/parsing.ts';
 import {
   parseFields,
   parseKind,
@@ -13,11 +13,11 @@ import {
   type FieldParsers,
   type ParsersByType,
   type Parse,
-} from '../../consensus/fields.js';
-import { parseBallot, parseBallotOrNone } from '../ballot.js';
-import type { Accepted, OfRegister, RegisterItems, RegisterMessage, Registers } from './messages.js';
-import { CLIENT_PREFIX } from './once.js';
-import type { RegisterRecord } from './state.js';
+} from '../../consensus/fields.ts';
+import { parseBallot, parseBallotOrNone } from '../ballot.ts';
+import type { Accepted, OfRegister, RegisterItems, RegisterMessage, Registers } from './messages.ts';
+import { CLIENT_PREFIX } from './once.ts';
+import type { RegisterRecord } from './state.ts';
 
 /** The longest key of a register, in characters. */
 const MAX_KEY_LENGTH = 256;

@@ -3,11 +3,11 @@
  * All nodes that accepted a given ballot have the same table, so a proposal can carry just a patch against that table.
  * Journal records and resent proposals always hold the full table.
  */
-import { crc32 } from '../../../base/core/crc32.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { compareBallots } from '../ballot.js';
-import type { Accepted, Content, Proposal } from './messages.js';
-import { MAX_APPLIED } from './parse.js';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { compareBallots } from '../ballot.ts';
+import type { Accepted, Content, Proposal } from './messages.ts';
+import { MAX_APPLIED } from './parse.ts';
 
 /** A table with fewer records than this is always sent in full. */
 const MIN_RECORDS = 16;

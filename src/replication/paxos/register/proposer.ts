@@ -8,18 +8,18 @@
  *
  * A fast path is a promise that came with the previous phase 2, and lets the next round skip phase 1.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { tally } from '../../../base/quorum/decide.js';
-import { compareBallots } from '../ballot.js';
-import { applyChanges } from './changes.js';
-import { bytesOf, newBallot, send, type Context } from './context.js';
-import { canRetain, collectIfAllAccepted, isTombstoneWithClients } from './deletion.js';
-import { claimPriority, pauseForContender } from './fairness.js';
-import { contentOf, NOTHING_ACCEPTED, type Acceptance, type OfRegister, type Report } from './messages.js';
-import { hasLargeTable, toPatch } from './patches.js';
-import { fail, finish, retryTimer, type FastPath, type Question, type Round } from './round.js';
-import { promisedFor } from './state.js';
-import { getOwn } from './value.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { tally } from '../../../base/quorum/decide.ts';
+import { compareBallots } from '../ballot.ts';
+import { applyChanges } from './changes.ts';
+import { bytesOf, newBallot, send, type Context } from './context.ts';
+import { canRetain, collectIfAllAccepted, isTombstoneWithClients } from './deletion.ts';
+import { claimPriority, pauseForContender } from './fairness.ts';
+import { contentOf, NOTHING_ACCEPTED, type Acceptance, type OfRegister, type Report } from './messages.ts';
+import { hasLargeTable, toPatch } from './patches.ts';
+import { fail, finish, retryTimer, type FastPath, type Question, type Round } from './round.ts';
+import { promisedFor } from './state.ts';
+import { getOwn } from './value.ts';
 
 /** Starts the next round of a register, unless a round is in progress. */
 export function startRound(context: Context, key: string): void {

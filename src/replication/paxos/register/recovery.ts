@@ -1,11 +1,11 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { nextRandom } from '../../../base/core/random.js';
-import { compareBallots, type Ballot } from '../ballot.js';
-import { bytesOf, isDiskBehind, newBallot, output, write, type Context } from './context.js';
-import { KeyOrder } from './key-order.js';
-import { contentOf, NOTHING_ACCEPTED, type Accepted, type Recover, type Registers } from './messages.js';
-import { observe } from './state.js';
-import { getOwn } from './value.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { nextRandom } from '../../../base/core/random.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
+import { bytesOf, isDiskBehind, newBallot, output, write, type Context } from './context.ts';
+import { KeyOrder } from './key-order.ts';
+import { contentOf, NOTHING_ACCEPTED, type Accepted, type Recover, type Registers } from './messages.ts';
+import { observe } from './state.ts';
+import { getOwn } from './value.ts';
 
 /*
  * A node that lost its journal has forgotten its promises and votes, but proposers may still count them. Before the

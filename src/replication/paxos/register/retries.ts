@@ -2,18 +2,18 @@
  * How a CASPaxos proposer retries. It restarts a refused round after a back-off, resends unanswered requests, and times
  * out changes. A round is the attempt to decide one batch of changes to a register.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { nextRandom } from '../../../base/core/random.js';
-import { backOffMs, exponentialMs } from '../../../base/waiting/index.js';
-import { compareBallots } from '../ballot.js';
-import type { Change } from './changes.js';
-import { send, type Context } from './context.js';
-import { claimPriority, expireContenders } from './fairness.js';
-import { contentOf, type Refusal } from './messages.js';
-import { prepare, roundOf } from './proposer.js';
-import { endRound, abandon, isProposed, RETRY_PREFIX, retryTimer, type Round } from './round.js';
-import { observe } from './state.js';
-import { getOwn } from './value.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { nextRandom } from '../../../base/core/random.ts';
+import { backOffMs, exponentialMs } from '../../../base/waiting/index.ts';
+import { compareBallots } from '../ballot.ts';
+import type { Change } from './changes.ts';
+import { send, type Context } from './context.ts';
+import { claimPriority, expireContenders } from './fairness.ts';
+import { contentOf, type Refusal } from './messages.ts';
+import { prepare, roundOf } from './proposer.ts';
+import { endRound, abandon, isProposed, RETRY_PREFIX, retryTimer, type Round } from './round.ts';
+import { observe } from './state.ts';
+import { getOwn } from './value.ts';
 
 /** The maximum number of times that the back-off doubles. */
 const MAX_DOUBLINGS = 6;

@@ -2,12 +2,12 @@
  * A round is a CASPaxos proposer's attempt to decide one batch of changes to one register. This file has a round's
  * state, and the functions that queue changes and report their outcome.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { compareBallots, type Ballot } from '../ballot.js';
-import type { Attempt, Change, Result } from './changes.js';
-import { output, type Context } from './context.js';
-import { NOTHING_ACCEPTED, type Accepted, type RegisterItems } from './messages.js';
-import { getOwn } from './value.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
+import type { Attempt, Change, Result } from './changes.ts';
+import { output, type Context } from './context.ts';
+import { NOTHING_ACCEPTED, type Accepted, type RegisterItems } from './messages.ts';
+import { getOwn } from './value.ts';
 
 /** A request that a proposer sends to all members, and resends to members that do not reply. @group Machine */
 export type Question = {

@@ -2,18 +2,18 @@
  * Routes the messages, commands and timers of the CASPaxos machine to their handlers. An item is one request or reply
  * about one register. A node is `admitted` once it has recovered the other members' data.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { handleAccept, handlePrepare, handleRead } from './acceptor.js';
-import type { RegisterCommand } from './commands.js';
-import { scheduleCollection, isReply, output, type Context, type LoopbackItem } from './context.js';
-import { handleCollect, sweep } from './deletion.js';
-import type { ItemType, RegisterItems, RegisterMessage } from './messages.js';
-import { PATCH_CREDIT } from './patches.js';
-import { startRound, handleAccepted, handleReport } from './proposer.js';
-import { requestPages, handleRecover, handleRegisters, recover } from './recovery.js';
-import { handleRefused, resendPending, retry } from './retries.js';
-import { submit } from './round.js';
-import type { OwnAnswer } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { handleAccept, handlePrepare, handleRead } from './acceptor.ts';
+import type { RegisterCommand } from './commands.ts';
+import { scheduleCollection, isReply, output, type Context, type LoopbackItem } from './context.ts';
+import { handleCollect, sweep } from './deletion.ts';
+import type { ItemType, RegisterItems, RegisterMessage } from './messages.ts';
+import { PATCH_CREDIT } from './patches.ts';
+import { startRound, handleAccepted, handleReport } from './proposer.ts';
+import { requestPages, handleRecover, handleRegisters, recover } from './recovery.ts';
+import { handleRefused, resendPending, retry } from './retries.ts';
+import { submit } from './round.ts';
+import type { OwnAnswer } from './state.ts';
 
 type Handlers = {
   readonly [Type in ItemType]: (context: Context, from: NodeId, item: RegisterItems[Type]) => void;

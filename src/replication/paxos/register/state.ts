@@ -1,13 +1,13 @@
 /** The state of a CASPaxos node, and the journal records from which it is rebuilt after a restart. */
-import { assertInvariant } from '../../../base/core/invariant.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { seedRandom, type RandomState } from '../../../base/core/random.js';
-import { compareBallots, type Ballot } from '../ballot.js';
-import { contentOf, NOTHING_ACCEPTED, type Accepted, type ItemType, type RegisterItems } from './messages.js';
-import { resolveRegisterOptions, type RegisterOptions } from './options.js';
-import type { Recovery } from './recovery.js';
-import type { FastPath, Round } from './round.js';
-import { getOwn } from './value.js';
+import { assertInvariant } from '../../../base/core/invariant.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { seedRandom, type RandomState } from '../../../base/core/random.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
+import { contentOf, NOTHING_ACCEPTED, type Accepted, type ItemType, type RegisterItems } from './messages.ts';
+import { resolveRegisterOptions, type RegisterOptions } from './options.ts';
+import type { Recovery } from './recovery.ts';
+import type { FastPath, Round } from './round.ts';
+import { getOwn } from './value.ts';
 
 /** What an acceptor knows about one register. @group Machine */
 export interface Register extends Accepted {

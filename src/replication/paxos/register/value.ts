@@ -1,6 +1,6 @@
 /** Reads and copies the plain data that a register holds. */
-import { warnOnToString } from '../../../base/codec/not-a-buffer.js';
-import { isBytes } from '../../../base/core/bytes.js';
+import { warnOnToString } from '../../../base/codec/not-a-buffer.ts';
+import { isBytes } from '../../../base/core/bytes.ts';
 
 /** Returns an object's own property, ignoring inherited properties such as `constructor`. */
 export function getOwn<T>(object: Readonly<Record<string, T>>, key: string): T | undefined {

@@ -1,6 +1,6 @@
-import { equalBytes } from '../../../base/core/bytes.js';
-import { assertInvariant } from '../../../base/core/invariant.js';
-import { compareBallots, type Ballot } from '../ballot.js';
+import { equalBytes } from '../../../base/core/bytes.ts';
+import { assertInvariant } from '../../../base/core/invariant.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
 
 /** A proposed value and its ballot. @group Machine */
 export interface Proposal {

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { registerIdentity, recordIntroductionReply } from '../../consensus/admission.js';
-import { othersOf, output, sendDurably, write, type PaxosContext } from './context.js';
-import type { Inquiry, InquiryReply } from './messages.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { registerIdentity, recordIntroductionReply } from '../../consensus/admission.ts';
+import { othersOf, output, sendDurably, write, type PaxosContext } from './context.ts';
+import type { Inquiry, InquiryReply } from './messages.ts';
 
 /*
  * Keeps a node that has lost its journal, and so its promises, from voting again. Each journal has a random identity. A

@@ -1,13 +1,13 @@
-import { addEffect } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { QuorumSystem } from '../../../base/quorum/system.js';
-import type { PendingEffects } from '../../consensus/turn.js';
-import type { Ballot } from '../ballot.js';
-import type { Acceptor, Proposal } from './acceptor.js';
-import type { PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
-import type { ResolvedPaxosOptions } from './options.js';
-import type { Promises } from './proposer.js';
-import type { PaxosState } from './state.js';
+import { addEffect } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { QuorumSystem } from '../../../base/quorum/system.ts';
+import type { PendingEffects } from '../../consensus/turn.ts';
+import type { Ballot } from '../ballot.ts';
+import type { Acceptor, Proposal } from './acceptor.ts';
+import type { PaxosMessage, PaxosOutput, PaxosRecord } from './messages.ts';
+import type { ResolvedPaxosOptions } from './options.ts';
+import type { Promises } from './proposer.ts';
+import type { PaxosState } from './state.ts';
 
 /** The rules that differ between classic single-decree Paxos and Fast Paxos, which share the rest of this code. */
 export interface PaxosRules {

@@ -1,9 +1,9 @@
-import type { Journal } from '../../../base/core/journal.js';
-import { checkpoint } from '../../../io/driver/checkpoint.js';
-import type { MemberListCheck } from '../../../io/driver/member-list-check.js';
-import type { PaxosRecord } from './messages.js';
-import { encodeRecord } from './record-codec.js';
-import type { PaxosState } from './state.js';
+import type { Journal } from '../../../base/core/journal.ts';
+import { checkpoint } from '../../../io/driver/checkpoint.ts';
+import type { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import type { PaxosRecord } from './messages.ts';
+import { encodeRecord } from './record-codec.ts';
+import type { PaxosState } from './state.ts';
 
 /**
  * Once the value is chosen, rewrites this node's state as a checkpoint of its journal group. Otherwise its few records

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isQuorum } from '../../../base/quorum/decide.js';
-import type { QuorumSystem } from '../../../base/quorum/system.js';
-import { compareBallots, type Ballot } from '../ballot.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isQuorum } from '../../../base/quorum/decide.ts';
+import type { QuorumSystem } from '../../../base/quorum/system.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
 
 /** For each acceptor, the highest ballot in which it is known to have accepted a value. @group Machine */
 export type Acceptances = Record<NodeId, Ballot | null>;

@@ -1,15 +1,15 @@
-import { assertInvariant } from '../../../base/core/invariant.js';
-import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { takeEffects } from '../../consensus/turn.js';
-import { accept, assertAcceptorChange } from './acceptor.js';
-import { sendInquiry } from './admission.js';
-import type { PaxosContext, PaxosRules } from './context.js';
-import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
-import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.js';
-import { valueToKeep } from './proposer.js';
-import { finishStep, propose, receive } from './rules.js';
-import type { PaxosState } from './state.js';
+import { assertInvariant } from '../../../base/core/invariant.ts';
+import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { takeEffects } from '../../consensus/turn.ts';
+import { accept, assertAcceptorChange } from './acceptor.ts';
+import { sendInquiry } from './admission.ts';
+import type { PaxosContext, PaxosRules } from './context.ts';
+import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.ts';
+import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.ts';
+import { valueToKeep } from './proposer.ts';
+import { finishStep, propose, receive } from './rules.ts';
+import type { PaxosState } from './state.ts';
 
 /**
  * One node of single-decree Paxos as a {@link Machine}: proposer, acceptor and learner of one value, after "Paxos Made

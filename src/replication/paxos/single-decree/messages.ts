@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Ballot } from '../ballot.js';
-import type { Proposal } from './acceptor.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Ballot } from '../ballot.ts';
+import type { Proposal } from './acceptor.ts';
 
 /** Phase 1 (a): a proposer asks for a promise. @group Machine */
 export interface Prepare {

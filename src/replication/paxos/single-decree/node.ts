@@ -1,39 +1,39 @@
-import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
-import { ClosedError, isQuorateError, OverloadedError, QuorateError, type Outcome } from '../../../base/core/errors.js';
-import type { FixedMembers } from '../../../base/core/members.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkBoolean, checkNumber, checkOptionKeys } from '../../../base/core/options.js';
-import { reporter, type ReportOptions } from '../../../base/core/report.js';
-import { systemSeed } from '../../../base/core/system.js';
-import type { Channel } from '../../../base/core/transport.js';
-import { onDeadline, sleepInBackground } from '../../../base/waiting/index.js';
-import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
-import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { maxPayloadBytes, newIdentity, requireJournalOwner } from '../../../io/driver/group.js';
-import { setAddresses } from '../../../io/driver/member-addresses.js';
-import { MemberListCheck } from '../../../io/driver/member-list-check.js';
-import type { Member } from '../../../io/driver/members.js';
-import { callListeners, emitFailure } from '../../../io/driver/node-events.js';
+import { checkBytes, copyBytes } from '../../../base/core/bytes.ts';
+import { ClosedError, isQuorateError, OverloadedError, QuorateError, type Outcome } from '../../../base/core/errors.ts';
+import type { FixedMembers } from '../../../base/core/members.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkBoolean, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { systemSeed } from '../../../base/core/system.ts';
+import type { Channel } from '../../../base/core/transport.ts';
+import { onDeadline, sleepInBackground } from '../../../base/waiting/index.ts';
+import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.ts';
+import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
+import { maxPayloadBytes, newIdentity, requireJournalOwner } from '../../../io/driver/group.ts';
+import { setAddresses } from '../../../io/driver/member-addresses.ts';
+import { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import type { Member } from '../../../io/driver/members.ts';
+import { callListeners, emitFailure } from '../../../io/driver/node-events.ts';
 import {
   checkReporting,
   resolveNodeOptions as resolveCommon,
   type NodeOptions,
-} from '../../../io/driver/node-options.js';
-import { replayGroup } from '../../../io/driver/replay-group.js';
-import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
-import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
-import { NotReadyError, waitUntilReady, type ReadyOptions } from '../../log/ready.js';
-import type { Ballot } from '../ballot.js';
-import { findQuorumProblems } from '../quorum-problems.js';
-import { computeChecksums, quorumsCheck } from '../quorums-check.js';
-import { compactDecision } from './journal.js';
-import { createPaxos } from './machine.js';
-import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
-import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.js';
-import { parsePaxosMessage } from './parse.js';
-import { decodeRecord, encodeRecord } from './record-codec.js';
-import { initialPaxosState, replayPaxos, type PaxosState } from './state.js';
-import { VoterProbe } from './voter-probe.js';
+} from '../../../io/driver/node-options.ts';
+import { replayGroup } from '../../../io/driver/replay-group.ts';
+import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.ts';
+import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.ts';
+import { NotReadyError, waitUntilReady, type ReadyOptions } from '../../log/ready.ts';
+import type { Ballot } from '../ballot.ts';
+import { findQuorumProblems } from '../quorum-problems.ts';
+import { computeChecksums, quorumsCheck } from '../quorums-check.ts';
+import { compactDecision } from './journal.ts';
+import { createPaxos } from './machine.ts';
+import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.ts';
+import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.ts';
+import { parsePaxosMessage } from './parse.ts';
+import { decodeRecord, encodeRecord } from './record-codec.ts';
+import { initialPaxosState, replayPaxos, type PaxosState } from './state.ts';
+import { VoterProbe } from './voter-probe.ts';
 
 /** Options of a {@link PaxosNode}. */
 export interface PaxosNodeOptions extends NodeOptions, ReportOptions, Omit<PaxosOptions, 'id' | 'members'> {

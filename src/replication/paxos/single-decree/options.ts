@@ -1,8 +1,8 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { majority } from '../../../base/quorum/majority.js';
-import { flexible, type FlexibleSystem } from '../../../base/quorum/pairs.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { majority } from '../../../base/quorum/majority.ts';
+import { flexible, type FlexibleSystem } from '../../../base/quorum/pairs.ts';
 
 /** Options of a {@link PaxosMachine}. */
 export interface PaxosOptions {

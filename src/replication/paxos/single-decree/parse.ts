@@ -1,7 +1,7 @@
-import { bytes, identity, parseFields, parseKind, type Parse } from '../../consensus/fields.js';
-import { parseBallot, type Ballot } from '../ballot.js';
-import type { Proposal } from './acceptor.js';
-import type { PaxosMessage } from './messages.js';
+import { bytes, identity, parseFields, parseKind, type Parse } from '../../consensus/fields.ts';
+import { parseBallot, type Ballot } from '../ballot.ts';
+import type { Proposal } from './acceptor.ts';
+import type { PaxosMessage } from './messages.ts';
 
 /**
  * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { compareBallots, type Ballot } from '../ballot.js';
-import type { Proposal } from './acceptor.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { compareBallots, type Ballot } from '../ballot.ts';
+import type { Proposal } from './acceptor.ts';
 
 /** An attempt of a proposer to have a value chosen: one ballot. @group Machine */
 export interface Attempt {

@@ -1,10 +1,10 @@
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import type { JournalRecord } from '../../../base/core/journal.js';
-import type { MemberListCheck } from '../../../io/driver/member-list-check.js';
-import { bytes, identity, nodeId, parseKind, bool, type ParsersByType } from '../../consensus/fields.js';
-import { parseBallot } from '../ballot.js';
-import type { PaxosRecord } from './messages.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import type { JournalRecord } from '../../../base/core/journal.ts';
+import type { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import { bytes, identity, nodeId, parseKind, bool, type ParsersByType } from '../../consensus/fields.ts';
+import { parseBallot } from '../ballot.ts';
+import type { PaxosRecord } from './messages.ts';
 
 const codec = messagePackCodec();
 

@@ -4,16 +4,16 @@
  * journal identity. A node votes only once it is `admitted`, normally after all other members have confirmed that
  * identity.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { nextRandom } from '../../../base/core/random.js';
-import { isQuorum } from '../../../base/quorum/decide.js';
-import { exponentialMs } from '../../../base/waiting/index.js';
-import { ballotAbove, compareBallots } from '../ballot.js';
-import { conflictsWithVote, promise } from './acceptor.js';
-import { handleInquiry, inquire, isIntroduced, handleInquiryReply, setAdmitted } from './admission.js';
-import { othersOf, output, sendDurably, broadcast, write, type PaxosContext } from './context.js';
-import { isChosen, recordAccepted } from './learner.js';
-import type { Accept, Accepted, PaxosMessage, Prepare, PromiseReply, Refused } from './messages.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { nextRandom } from '../../../base/core/random.ts';
+import { isQuorum } from '../../../base/quorum/decide.ts';
+import { exponentialMs } from '../../../base/waiting/index.ts';
+import { ballotAbove, compareBallots } from '../ballot.ts';
+import { conflictsWithVote, promise } from './acceptor.ts';
+import { handleInquiry, inquire, isIntroduced, handleInquiryReply, setAdmitted } from './admission.ts';
+import { othersOf, output, sendDurably, broadcast, write, type PaxosContext } from './context.ts';
+import { isChosen, recordAccepted } from './learner.ts';
+import type { Accept, Accepted, PaxosMessage, Prepare, PromiseReply, Refused } from './messages.ts';
 
 /** The maximum number of times that the timeout of an attempt doubles. */
 const MAX_DOUBLINGS = 6;

@@ -1,10 +1,10 @@
-import { seedRandom, streamOf, type RandomState } from '../../../base/core/random.js';
-import type { Identities } from '../../consensus/admission.js';
-import { accept, promise, type Acceptor } from './acceptor.js';
-import type { Acceptances } from './learner.js';
-import type { PaxosMessage, PaxosRecord } from './messages.js';
-import type { PaxosOptions } from './options.js';
-import type { Attempt } from './proposer.js';
+import { seedRandom, streamOf, type RandomState } from '../../../base/core/random.ts';
+import type { Identities } from '../../consensus/admission.ts';
+import { accept, promise, type Acceptor } from './acceptor.ts';
+import type { Acceptances } from './learner.ts';
+import type { PaxosMessage, PaxosRecord } from './messages.ts';
+import type { PaxosOptions } from './options.ts';
+import type { Attempt } from './proposer.ts';
 
 /**
  * The state of a {@link PaxosMachine}: plain data. It inherits the other members' journal identities (`acquaintances`),

@@ -1,12 +1,12 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isQuorum } from '../../../base/quorum/decide.js';
-import type { Clock } from '../../../base/core/clock.js';
-import type { Channel } from '../../../base/core/transport.js';
-import type { MemberListCheck } from '../../../io/driver/member-list-check.js';
-import { othersOf } from './context.js';
-import type { PaxosMessage } from './messages.js';
-import type { ResolvedPaxosOptions } from './options.js';
-import type { PaxosState } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isQuorum } from '../../../base/quorum/decide.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Channel } from '../../../base/core/transport.ts';
+import type { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import { othersOf } from './context.ts';
+import type { PaxosMessage } from './messages.ts';
+import type { ResolvedPaxosOptions } from './options.ts';
+import type { PaxosState } from './state.ts';
 
 /** The options of a node that a {@link VoterProbe} reads. */
 interface VoterProbeOptions {

@@ -1,16 +1,16 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import type { CommittedCommand } from '../../log/state-machine.js';
-import { splitBatch, isBatch } from '../batch.js';
-import type { CommandAnswer, CallResult } from '../call-result.js';
-import { readCall, type StateCall } from '../command.js';
-import type { StateContents } from '../contents.js';
-import type { MachineParts } from '../machine.js';
-import { ANNOUNCEMENT, BATCHES, UPDATES } from '../programs.js';
-import type { Warn } from '../store.js';
-import { DeterminismCheck } from './determinism-check.js';
-import { CommandEffects } from './comparison.js';
-import { withDeterministicGlobals } from './log-platform.js';
-import { Stamps } from './stamp.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { CommittedCommand } from '../../log/state-machine.ts';
+import { splitBatch, isBatch } from '../batch.ts';
+import type { CommandAnswer, CallResult } from '../call-result.ts';
+import { readCall, type StateCall } from '../command.ts';
+import type { StateContents } from '../contents.ts';
+import type { MachineParts } from '../machine.ts';
+import { ANNOUNCEMENT, BATCHES, UPDATES } from '../programs.ts';
+import type { Warn } from '../store.ts';
+import { DeterminismCheck } from './determinism-check.ts';
+import { CommandEffects } from './comparison.ts';
+import { withDeterministicGlobals } from './log-platform.ts';
+import { Stamps } from './stamp.ts';
 
 /**
  * Applies a log of calls: a log whose entries are command calls, which every member runs. The newer format is a log of

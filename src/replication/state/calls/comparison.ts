@@ -1,11 +1,11 @@
 /** A development-time check that the commands of a replicated state have the same effect on all members. */
-import { evictOldest } from '../../../base/collections/evict.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { crc32 } from '../../../base/core/crc32.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { MemberProblem } from '../../log/problems.js';
-import { every } from '../every.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { MemberProblem } from '../../log/problems.ts';
+import { every } from '../every.ts';
 
 /** The effect of a command on one member: its log index, its name, and a checksum of its result and changes. */
 export type CommandEffect = readonly [index: number, name: string, checksum: number];

@@ -1,11 +1,11 @@
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { equalBytes } from '../../../base/core/bytes.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { CallResult } from '../call-result.js';
-import type { StateCall } from '../command.js';
-import type { Store, Warn } from '../store.js';
-import type { CommandEffects } from './comparison.js';
-import { takeUsedGlobal } from './log-platform.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { equalBytes } from '../../../base/core/bytes.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { CallResult } from '../call-result.ts';
+import type { StateCall } from '../command.ts';
+import type { Store, Warn } from '../store.ts';
+import type { CommandEffects } from './comparison.ts';
+import { takeUsedGlobal } from './log-platform.ts';
 
 /**
  * How many calls of each command are run twice, to check that it is deterministic. Mistakes show up early, and later

@@ -2,7 +2,7 @@
  * Makes `Date` and `Math.random` deterministic while replicated commands run, by swapping in versions that use the
  * log's time and random numbers.
  */
-import type { StateContext } from '../context.js';
+import type { StateContext } from '../context.ts';
 
 /** The context of the running command. Only read while the globals are replaced. */
 let current: StateContext | null = null;

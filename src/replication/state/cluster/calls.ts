@@ -1,18 +1,18 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkOptions } from '../../../base/core/options.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { checkSignal, retryTemporary } from '../../../base/waiting/index.js';
-import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
-import type { ChangeMembersOptions, MembershipRequest } from '../../log/replicated-log.js';
-import { withAttempts, type Attempts } from '../../sessions/attempts.js';
-import { isWorthRepeating } from '../../sessions/retrying-call.js';
-import type { LeaderRoute } from '../../sessions/leader-route.js';
-import { notRunError } from '../call-result.js';
-import { every } from '../every.js';
-import type { ClusterRequest } from './service.js';
-import type { ClusterStatus } from './status.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkOptions } from '../../../base/core/options.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { checkSignal, retryTemporary } from '../../../base/waiting/index.ts';
+import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.ts';
+import type { ChangeMembersOptions, MembershipRequest } from '../../log/replicated-log.ts';
+import { withAttempts, type Attempts } from '../../sessions/attempts.ts';
+import { isWorthRepeating } from '../../sessions/retrying-call.ts';
+import type { LeaderRoute } from '../../sessions/leader-route.ts';
+import { notRunError } from '../call-result.ts';
+import { every } from '../every.ts';
+import type { ClusterRequest } from './service.ts';
+import type { ClusterStatus } from './status.ts';
 
 /**
  * Administrative calls, available on any member or client. Each call finds the leader, and rejects with code `timeout`

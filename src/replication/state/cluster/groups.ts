@@ -1,8 +1,8 @@
 /** Lets tools discover which replication groups run on a transport. */
-import type { Clock } from '../../../base/core/clock.js';
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import type { Transport } from '../../../base/core/transport.js';
-import { ChannelRequests } from '../../../io/requests/request.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import type { Transport } from '../../../base/core/transport.ts';
+import { ChannelRequests } from '../../../io/requests/request.ts';
 
 /** The components ("parts") of this package that keep a replicated state. `state` is a user-defined state. */
 export type Part = 'state' | 'store' | 'jobs' | 'streams' | 'app';

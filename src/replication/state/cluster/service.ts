@@ -1,12 +1,12 @@
 /** The server side of the administrative calls: cluster status, membership changes, leadership transfer and backups. */
-import { MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { NotLeaderError } from '../../log/log-errors.js';
-import type { MembershipChange, MembershipRequest } from '../../log/replicated-log.js';
-import { parseCapacity, type Capacity } from '../capacity.js';
-import type { Peers } from '../peers.js';
-import type { ReplicaNode } from '../replica.js';
-import { toClusterStatus, type ClusterStatus, type LeaderStatus } from './status.js';
+import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { NotLeaderError } from '../../log/log-errors.ts';
+import type { MembershipChange, MembershipRequest } from '../../log/replicated-log.ts';
+import { parseCapacity, type Capacity } from '../capacity.ts';
+import type { Peers } from '../peers.ts';
+import type { ReplicaNode } from '../replica.ts';
+import { toClusterStatus, type ClusterStatus, type LeaderStatus } from './status.ts';
 
 /** An administrative request, usually sent to the leader. */
 export type ClusterRequest =

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { MemberProblem } from '../../log/problems.js';
-import type { ReplicatedLogStatus } from '../../log/replicated-log.js';
-import type { Capacity } from '../capacity.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { MemberProblem } from '../../log/problems.ts';
+import type { ReplicatedLogStatus } from '../../log/replicated-log.ts';
+import type { Capacity } from '../capacity.ts';
 
 /** The status of a cluster, as its leader sees it. */
 export interface ClusterStatus {

@@ -1,5 +1,5 @@
-import type { ChangeLog } from '../change-log.js';
-import type { Expiries } from './expiry.js';
+import type { ChangeLog } from '../change-log.ts';
+import type { Expiries } from './expiry.ts';
 
 /** The internal operations of a collection: rollback, replication and snapshots. */
 export interface Collection {

@@ -1,6 +1,6 @@
-import { checkNumber } from '../../../base/core/options.js';
-import type { ChangeLog } from '../change-log.js';
-import type { Collection, CollectionKind } from './collection.js';
+import { checkNumber } from '../../../base/core/options.ts';
+import type { ChangeLog } from '../change-log.ts';
+import type { Collection, CollectionKind } from './collection.ts';
 
 /** What queries see of a {@link ReplicatedCounter}. */
 export interface CounterReader {

@@ -2,9 +2,9 @@
  * Map entries with a TTL are not deleted at the instant that they expire. Until they are, this file hides them from
  * lookups, sizes and iterations.
  */
-import type { Key } from '../../../base/core/key.js';
-import { identityOf, isBefore, type StateKey } from './keys.js';
-import type { ExpirySlot, Timetable } from './timetable.js';
+import type { Key } from '../../../base/core/key.ts';
+import { identityOf, isBefore, type StateKey } from './keys.ts';
+import type { ExpirySlot, Timetable } from './timetable.ts';
 
 /** Returns whether an iteration may skip a whole page (a block of entries) of a snapshot. */
 export type SkipsPage = (page: object, keys: () => readonly StateKey[]) => boolean;

@@ -1,8 +1,8 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { checkNumber, checkOptions } from '../../../base/core/options.js';
-import type { ExpiredEntries } from './expired.js';
-import type { StateKey } from './keys.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { checkNumber, checkOptions } from '../../../base/core/options.ts';
+import type { ExpiredEntries } from './expired.ts';
+import type { StateKey } from './keys.ts';
 
 /** When an entry is deleted. Give either `expiresAt` or `ttlMs`. */
 export interface Expiry {

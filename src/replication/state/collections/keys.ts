@@ -1,6 +1,6 @@
-import { describeValue, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkKey, wellFormed, type Key } from '../../../base/core/key.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { describeValue, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkKey, wellFormed, type Key } from '../../../base/core/key.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 
 /**
  * The key of a map entry: a number, a string, or a tuple of these, such as `['ann', 7]`. Numbers sort first, then

@@ -1,12 +1,12 @@
-import { sharedSymbol } from '../../../base/core/copies.js';
-import { describeValue, QuorateError } from '../../../base/core/errors.js';
-import type { ChangeLog } from '../change-log.js';
-import type { ValueOwner } from '../copy-on-read.js';
-import type { Collection } from './collection.js';
-import type { ExpiredEntries, SkipsPage } from './expired.js';
-import type { Expiries, Expiry } from './expiry.js';
-import { copyForStorage } from './stored-value.js';
-import { checkStateKey, isUnordered, normalizeKey, normalizeRange, type Range, type StateKey } from './keys.js';
+import { sharedSymbol } from '../../../base/core/copies.ts';
+import { describeValue, QuorateError } from '../../../base/core/errors.ts';
+import type { ChangeLog } from '../change-log.ts';
+import type { ValueOwner } from '../copy-on-read.ts';
+import type { Collection } from './collection.ts';
+import type { ExpiredEntries, SkipsPage } from './expired.ts';
+import type { Expiries, Expiry } from './expiry.ts';
+import { copyForStorage } from './stored-value.ts';
+import { checkStateKey, isUnordered, normalizeKey, normalizeRange, type Range, type StateKey } from './keys.ts';
 
 /**
  * The base class of insertion-ordered and sorted maps. It validates keys, hides expired entries, and records reads for

@@ -1,15 +1,15 @@
-import { isInstance } from '../../../base/core/copies.js';
-import type { Key } from '../../../base/core/key.js';
-import type { Plain } from '../plain.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { CollectionKind } from './collection.js';
-import type { SkipsPage } from './expired.js';
-import type { Expiry } from './expiry.js';
-import { copyForStorage } from './stored-value.js';
-import { KeyIndex } from './key-index.js';
-import { checkStateKey, identityOf, type Range, type StateKey } from './keys.js';
-import { MapCollection } from './map-collection.js';
-import { entriesOf, SortedPages, type Page } from './sorted-pages.js';
+import { isInstance } from '../../../base/core/copies.ts';
+import type { Key } from '../../../base/core/key.ts';
+import type { Plain } from '../plain.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { CollectionKind } from './collection.ts';
+import type { SkipsPage } from './expired.ts';
+import type { Expiry } from './expiry.ts';
+import { copyForStorage } from './stored-value.ts';
+import { KeyIndex } from './key-index.ts';
+import { checkStateKey, identityOf, type Range, type StateKey } from './keys.ts';
+import { MapCollection } from './map-collection.ts';
+import { entriesOf, SortedPages, type Page } from './sorted-pages.ts';
 
 /**
  * What queries see of a {@link ReplicatedMap}. A loop visits the entries that existed when it began, in insertion

@@ -1,11 +1,11 @@
-import type { Key } from '../../../base/core/key.js';
-import type { Plain } from '../plain.js';
-import type { CollectionKind } from './collection.js';
-import type { SkipsPage } from './expired.js';
-import { checkStateKey, type KeyPrefix, type Range, type StateKey } from './keys.js';
-import { MapCollection } from './map-collection.js';
-import type { MapReader, ReplicatedMap } from './map.js';
-import { entriesOf, SortedPages } from './sorted-pages.js';
+import type { Key } from '../../../base/core/key.ts';
+import type { Plain } from '../plain.ts';
+import type { CollectionKind } from './collection.ts';
+import type { SkipsPage } from './expired.ts';
+import { checkStateKey, type KeyPrefix, type Range, type StateKey } from './keys.ts';
+import { MapCollection } from './map-collection.ts';
+import type { MapReader, ReplicatedMap } from './map.ts';
+import { entriesOf, SortedPages } from './sorted-pages.ts';
 
 /** What queries see of an {@link OrderedMap}. A loop visits the entries that existed when it began, in key order. */
 export interface OrderedMapReader<K extends StateKey = Key, V = unknown> extends MapReader<K, V> {

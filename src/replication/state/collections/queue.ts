@@ -1,9 +1,9 @@
-import type { ChangeLog } from '../change-log.js';
-import type { ValueOwner } from '../copy-on-read.js';
-import type { Plain } from '../plain.js';
-import type { Collection, CollectionKind } from './collection.js';
-import { copyForStorage } from './stored-value.js';
-import { entriesOf, SortedPages } from './sorted-pages.js';
+import type { ChangeLog } from '../change-log.ts';
+import type { ValueOwner } from '../copy-on-read.ts';
+import type { Plain } from '../plain.ts';
+import type { Collection, CollectionKind } from './collection.ts';
+import { copyForStorage } from './stored-value.ts';
+import { entriesOf, SortedPages } from './sorted-pages.ts';
 
 /** What queries see of a {@link ReplicatedQueue}. A loop visits the values that existed when it began, oldest first. */
 export interface QueueReader<V = unknown> extends Iterable<Readonly<V>> {

@@ -1,10 +1,10 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { StateCall } from '../command.js';
-import type { Plain } from '../plain.js';
-import type { CollectionKind } from './collection.js';
-import { checkDuration, checkTimestamp } from './expiry.js';
-import { InsertionOrderedMap } from './map.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { StateCall } from '../command.ts';
+import type { Plain } from '../plain.ts';
+import type { CollectionKind } from './collection.ts';
+import { checkDuration, checkTimestamp } from './expiry.ts';
+import { InsertionOrderedMap } from './map.ts';
 
 /** When a scheduled command runs. Give `delayMs` or `at`. */
 export interface ScheduleOptions {

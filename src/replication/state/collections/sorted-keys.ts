@@ -2,7 +2,7 @@
  * Fast binary search among sorted keys. Each string key gets an abbreviation: a number that packs a few of its
  * characters, and is cheaper to compare than the string.
  */
-import { isBefore, type StateKey } from './keys.js';
+import { isBefore, type StateKey } from './keys.ts';
 
 /** Lists with fewer keys than this are not abbreviated, since they are cheap to search anyway. */
 const MIN_ABBREVIATED = 32;

@@ -2,8 +2,8 @@
  * The sorted storage under the replicated collections. Entries live in pages that are copied on write, so a snapshot or
  * an iteration gets a stable view without copying the data.
  */
-import { intervalOf, isBefore, isSameKey, isTuple, type Interval, type Range, type StateKey } from './keys.js';
-import { insert, lowerBound, remove, SortedKeys } from './sorted-keys.js';
+import { intervalOf, isBefore, isSameKey, isTuple, type Interval, type Range, type StateKey } from './keys.ts';
+import { insert, lowerBound, remove, SortedKeys } from './sorted-keys.ts';
 
 /** The maximum number of entries in a page. A page is copied on its first change after a snapshot or iteration. */
 const PAGE_ENTRIES = 256;

@@ -2,10 +2,10 @@
  * The index from which a replicated state finds the map entries that have expired, and the scheduled calls that are
  * due.
  */
-import type { StateKey } from './keys.js';
-import { KeyOrderedMap } from './ordered-map.js';
-import { SCHEDULE } from './schedule.js';
-import { SortedPages } from './sorted-pages.js';
+import type { StateKey } from './keys.ts';
+import { KeyOrderedMap } from './ordered-map.ts';
+import { SCHEDULE } from './schedule.ts';
+import { SortedPages } from './sorted-pages.ts';
 
 /** When an entry expires, the number of the command that set the expiry, and a counter within that command. */
 export type ExpirySlot = readonly [time: number, command: number, count: number];

@@ -1,10 +1,10 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { MalformedError, QuorateError } from '../../../base/core/errors.js';
-import type { SourceFile } from '../../../io/storage/file/attached.js';
-import { collectBackupSource, type BackupSource } from '../../../io/storage/file/backup.js';
-import type { FileJournal } from '../../../io/storage/file/file-journal.js';
-import { openFrozenJournal, buildReport, type JournalReport } from '../../../io/storage/file/inspect.js';
-import type { ServeBackup } from '../cluster/service.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import type { SourceFile } from '../../../io/storage/file/attached.ts';
+import { collectBackupSource, type BackupSource } from '../../../io/storage/file/backup.ts';
+import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
+import { openFrozenJournal, buildReport, type JournalReport } from '../../../io/storage/file/inspect.ts';
+import type { ServeBackup } from '../cluster/service.ts';
 
 /** A request from a client that is taking a backup. */
 export type BackupStep =

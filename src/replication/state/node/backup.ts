@@ -1,17 +1,17 @@
 import { basename } from 'node:path';
-import { isBytes } from '../../../base/core/bytes.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import { checkFunction } from '../../../base/core/options.js';
-import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
-import type { SourceFile } from '../../../io/storage/file/attached.js';
-import { writeBackup } from '../../../io/storage/file/backup.js';
-import type { JournalReport } from '../../../io/storage/file/inspect.js';
-import { METADATA_NAME } from '../../../io/storage/file/metadata.js';
-import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
-import { checkDirectory } from '../../../io/storage/file/options.js';
-import { isAttached, isJournalFile } from '../../../io/storage/file/recovery.js';
-import { askLeader, type OperatorRoute } from '../cluster/calls.js';
-import type { BackupManifest, BackupStep } from './backup-server.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { checkFunction } from '../../../base/core/options.ts';
+import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.ts';
+import type { SourceFile } from '../../../io/storage/file/attached.ts';
+import { writeBackup } from '../../../io/storage/file/backup.ts';
+import type { JournalReport } from '../../../io/storage/file/inspect.ts';
+import { METADATA_NAME } from '../../../io/storage/file/metadata.ts';
+import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.ts';
+import { checkDirectory } from '../../../io/storage/file/options.ts';
+import { isAttached, isJournalFile } from '../../../io/storage/file/recovery.ts';
+import { askLeader, type OperatorRoute } from '../cluster/calls.ts';
+import type { BackupManifest, BackupStep } from './backup-server.ts';
 
 /** Options of {@link BackupCall.backUp}. */
 export interface BackUpOptions extends CallOptions {

@@ -3,11 +3,11 @@
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readTextFile } from '../../../base/config/node/text-file.js';
-import { JournalError } from '../../../io/storage/file/errors.js';
-import type { FileJournal } from '../../../io/storage/file/file-journal.js';
-import { openFailure } from '../../../io/storage/file/system-failure.js';
-import { describeGroup, isPartGroup, type PartGroup } from '../cluster/groups.js';
+import { readTextFile } from '../../../base/config/node/text-file.ts';
+import { JournalError } from '../../../io/storage/file/errors.ts';
+import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
+import { openFailure } from '../../../io/storage/file/system-failure.ts';
+import { describeGroup, isPartGroup, type PartGroup } from '../cluster/groups.ts';
 
 /**
  * The file that names the part that created a directory. A part is a component of this package, such as the store or

@@ -1,11 +1,11 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkOptions, checkOptionKeysStrict, checkRecord, pickOptions } from '../../../base/core/options.js';
-import { openClusterClientTransport, type TcpTransport } from '../../../io/transport/tcp.js';
-import type { TcpTransportOptions } from '../../../io/transport/tcp/options.js';
-import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.js';
-import type { AnyState } from '../define.js';
-import { fetchBackup, type BackupCall } from './backup.js';
-import { reloadingTls } from './tls-files.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkOptions, checkOptionKeysStrict, checkRecord, pickOptions } from '../../../base/core/options.ts';
+import { openClusterClientTransport, type TcpTransport } from '../../../io/transport/tcp.ts';
+import type { TcpTransportOptions } from '../../../io/transport/tcp/options.ts';
+import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.ts';
+import type { AnyState } from '../define.ts';
+import { fetchBackup, type BackupCall } from './backup.ts';
+import { reloadingTls } from './tls-files.ts';
 
 /** The default cluster name of members and clients. */
 export const DEFAULT_CLUSTER = 'quorate';

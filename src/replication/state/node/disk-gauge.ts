@@ -1,8 +1,8 @@
 import { statfsSync } from 'node:fs';
-import { blockSizeOf } from '../../../io/storage/file/block-size.js';
-import { seeRecoveryGuide } from '../../log/log-errors.js';
-import { internalsOf, type DiskUsage } from '../../log/node-internals.js';
-import { capacityOf, NEARLY_FULL } from '../capacity.js';
+import { blockSizeOf } from '../../../io/storage/file/block-size.ts';
+import { seeRecoveryGuide } from '../../log/log-errors.ts';
+import { internalsOf, type DiskUsage } from '../../log/node-internals.ts';
+import { capacityOf, NEARLY_FULL } from '../capacity.ts';
 
 /**
  * This much free space is enough on a disk of any size. A percentage alone would report a large disk as nearly full too

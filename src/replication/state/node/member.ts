@@ -1,23 +1,23 @@
-import { parseAddress, type HostPort } from '../../../base/core/address.js';
-import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
-import type { Journal } from '../../../base/core/journal.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkOptions, checkOptionKeysStrict, checkRecord, pickOptions } from '../../../base/core/options.js';
-import { reporter, warn, type LogOptions, type Report } from '../../../base/core/report.js';
-import { checkClock, systemRandomId } from '../../../base/core/system.js';
-import { stopOnSignals } from '../../../base/waiting/shutdown.js';
-import { setRedirect } from '../../../io/driver/member-addresses.js';
-import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.js';
-import type { EncryptionOptions } from '../../../io/storage/encrypted/keyring.js';
-import type { FileJournal } from '../../../io/storage/file/file-journal.js';
-import { openFileJournal } from '../../../io/storage/file/open.js';
-import { openTcpTransportInDomain, type TcpTransport } from '../../../io/transport/tcp.js';
-import { ELECTION_TIMEOUT_MS } from '../../log/log-options.js';
-import { RAFT_TUNING_KEYS } from '../../raft/node-options.js';
-import { RaftNode } from '../../raft/node.js';
-import { capacityOf } from '../capacity.js';
-import { checkClientSettings } from '../client.js';
-import type { AnyState } from '../define.js';
+import { parseAddress, type HostPort } from '../../../base/core/address.ts';
+import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.ts';
+import type { Journal } from '../../../base/core/journal.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkOptions, checkOptionKeysStrict, checkRecord, pickOptions } from '../../../base/core/options.ts';
+import { reporter, warn, type LogOptions, type Report } from '../../../base/core/report.ts';
+import { checkClock, systemRandomId } from '../../../base/core/system.ts';
+import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
+import { setRedirect } from '../../../io/driver/member-addresses.ts';
+import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.ts';
+import type { EncryptionOptions } from '../../../io/storage/encrypted/keyring.ts';
+import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
+import { openFileJournal } from '../../../io/storage/file/open.ts';
+import { openTcpTransportInDomain, type TcpTransport } from '../../../io/transport/tcp.ts';
+import { ELECTION_TIMEOUT_MS } from '../../log/log-options.ts';
+import { RAFT_TUNING_KEYS } from '../../raft/node-options.ts';
+import { RaftNode } from '../../raft/node.ts';
+import { capacityOf } from '../capacity.ts';
+import { checkClientSettings } from '../client.ts';
+import type { AnyState } from '../define.ts';
 import {
   openLogReplica,
   STATE_KEYS,
@@ -25,17 +25,17 @@ import {
   type Replica,
   type ReplicaNode,
   type ReplicaOptions,
-} from '../replica.js';
-import { openPod } from '../stateful-set/pod.js';
-import type { PodSet } from '../stateful-set/set.js';
-import { VOLUME_ID_LENGTH } from '../stateful-set/volume.js';
-import { BackupServer } from './backup-server.js';
-import { DEFAULT_CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
-import { wasStartedWithoutJoin } from './forgotten-join.js';
-import { addDiskGauge } from './disk-gauge.js';
-import { watchHeap } from './heap.js';
-import { isolateFromOriginal, storeNewAddress, preferConfigured } from './moved.js';
-import { claimDirectory } from './claim-directory.js';
+} from '../replica.ts';
+import { openPod } from '../stateful-set/pod.ts';
+import type { PodSet } from '../stateful-set/set.ts';
+import { VOLUME_ID_LENGTH } from '../stateful-set/volume.ts';
+import { BackupServer } from './backup-server.ts';
+import { DEFAULT_CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.ts';
+import { wasStartedWithoutJoin } from './forgotten-join.ts';
+import { addDiskGauge } from './disk-gauge.ts';
+import { watchHeap } from './heap.ts';
+import { isolateFromOriginal, storeNewAddress, preferConfigured } from './moved.ts';
+import { claimDirectory } from './claim-directory.ts';
 import {
   checkClusterName,
   discardJournal,
@@ -44,10 +44,10 @@ import {
   readyAsVoter,
   rejoinAsVoter,
   type RejoiningMember,
-} from './rejoin.js';
-import { checkStatefulSetConflicts, findPod, type InStatefulSet } from './stateful-set.js';
-import { reloadingTls } from './tls-files.js';
-import { volumeFile } from './volume-file.js';
+} from './rejoin.ts';
+import { checkStatefulSetConflicts, findPod, type InStatefulSet } from './stateful-set.ts';
+import { reloadingTls } from './tls-files.ts';
+import { volumeFile } from './volume-file.ts';
 
 /** The options of `openMember`, without `STATE_KEYS`. */
 export const MEMBER_KEYS =

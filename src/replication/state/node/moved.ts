@@ -4,18 +4,18 @@
  * cluster.
  */
 import { lookup } from 'node:dns/promises';
-import { formatAddress, parseAddress, type HostPort } from '../../../base/core/address.js';
-import type { Clock } from '../../../base/core/clock.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { warn, type LogOptions, type Report } from '../../../base/core/report.js';
-import type { Transport } from '../../../base/core/transport.js';
-import type { AddressRedirect } from '../../../io/driver/member-addresses.js';
-import type { Member } from '../../../io/driver/members.js';
-import { seeRecoveryGuide } from '../../log/log-errors.js';
-import type { ClusterCalls } from '../cluster/calls.js';
-import { every } from '../every.js';
-import type { ReplicaNode } from '../replica.js';
-import { retryUntilDone } from './until-done.js';
+import { formatAddress, parseAddress, type HostPort } from '../../../base/core/address.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { warn, type LogOptions, type Report } from '../../../base/core/report.ts';
+import type { Transport } from '../../../base/core/transport.ts';
+import type { AddressRedirect } from '../../../io/driver/member-addresses.ts';
+import type { Member } from '../../../io/driver/members.ts';
+import { seeRecoveryGuide } from '../../log/log-errors.ts';
+import type { ClusterCalls } from '../cluster/calls.ts';
+import { every } from '../every.ts';
+import type { ReplicaNode } from '../replica.ts';
+import { retryUntilDone } from './until-done.ts';
 
 /** How often to check whether the log has the given addresses, in milliseconds. */
 const CHECK_MS = 250;

@@ -3,21 +3,21 @@
  * the cluster, and then added again under the same id.
  */
 import { join } from 'node:path';
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import type { Journal } from '../../../base/core/journal.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { warn, type LogOptions, type Report } from '../../../base/core/report.js';
-import { sleep, withTimeout } from '../../../base/waiting/index.js';
-import type { FileJournal } from '../../../io/storage/file/file-journal.js';
-import { buildReport, withFrozenJournal } from '../../../io/storage/file/inspect.js';
-import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
-import { isJournalFile } from '../../../io/storage/file/recovery.js';
-import type { MemberProblemReason } from '../../log/problems.js';
-import { READY_TIMEOUT_MS } from '../../log/ready.js';
-import type { ClusterCalls } from '../cluster/calls.js';
-import type { Replica, ReplicaNode } from '../replica.js';
-import { retryUntilDone, type RetryHandle } from './until-done.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
+import type { Journal } from '../../../base/core/journal.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { warn, type LogOptions, type Report } from '../../../base/core/report.ts';
+import { sleep, withTimeout } from '../../../base/waiting/index.ts';
+import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
+import { buildReport, withFrozenJournal } from '../../../io/storage/file/inspect.ts';
+import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.ts';
+import { isJournalFile } from '../../../io/storage/file/recovery.ts';
+import type { MemberProblemReason } from '../../log/problems.ts';
+import { READY_TIMEOUT_MS } from '../../log/ready.ts';
+import type { ClusterCalls } from '../cluster/calls.ts';
+import type { Replica, ReplicaNode } from '../replica.ts';
+import { retryUntilDone, type RetryHandle } from './until-done.ts';
 
 /** A member that rejoins under its old id, and its client for the rest of the cluster. */
 export interface RejoiningMember {

@@ -1,12 +1,12 @@
 /** Derives a member's id and its peers' addresses from the name of its pod in a Kubernetes StatefulSet. */
 import { hostname } from 'node:os';
-import { readTextFile } from '../../../base/config/node/text-file.js';
-import type { HostPort } from '../../../base/core/address.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { MAX_MEMBERS } from '../../../io/driver/members.js';
-import { addressOf, firstPods, MAX_DOMAIN_LENGTH, ordinalOf, type PodSet } from '../stateful-set/set.js';
+import { readTextFile } from '../../../base/config/node/text-file.ts';
+import type { HostPort } from '../../../base/core/address.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { MAX_MEMBERS } from '../../../io/driver/members.ts';
+import { addressOf, firstPods, MAX_DOMAIN_LENGTH, ordinalOf, type PodSet } from '../stateful-set/set.ts';
 
 /**
  * How the pods of a StatefulSet find each other. Give all pods the same options; `{}` takes all defaults.

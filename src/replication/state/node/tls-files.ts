@@ -2,16 +2,16 @@
 import { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { readTextFile } from '../../../base/config/node/text-file.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { normalizePem } from '../../../base/core/pem.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import type { TcpTransport } from '../../../io/transport/tcp.js';
-import type { TlsOptions } from '../../../io/transport/tcp/tls-options.js';
-import { every } from '../every.js';
+import { readTextFile } from '../../../base/config/node/text-file.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { normalizePem } from '../../../base/core/pem.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import type { TcpTransport } from '../../../io/transport/tcp.ts';
+import type { TlsOptions } from '../../../io/transport/tcp/tls-options.ts';
+import { every } from '../every.ts';
 
 /** The paths of PEM files, by the TLS option that each holds. */
 export type TlsFiles = { readonly [Name in 'ca' | 'cert' | 'key']?: string | undefined };

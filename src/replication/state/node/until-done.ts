@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.js';
-import type { Report } from '../../../base/core/report.js';
-import { retryForever } from '../../../base/waiting/index.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { retryForever } from '../../../base/waiting/index.ts';
 
 /** A handle to a retry loop in the background. */
 export interface RetryHandle {

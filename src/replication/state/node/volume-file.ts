@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import { readTextFile } from '../../../base/config/node/text-file.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { tryParseJson } from '../../../base/core/json.js';
-import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
-import { parseVolume, type VolumeStore } from '../stateful-set/volume.js';
+import { readTextFile } from '../../../base/config/node/text-file.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { tryParseJson } from '../../../base/core/json.ts';
+import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.ts';
+import { parseVolume, type VolumeStore } from '../stateful-set/volume.ts';
 
 const NAME = 'stateful-set.json';
 

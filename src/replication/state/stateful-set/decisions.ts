@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { FollowerStatus } from '../../consensus/leader-log/node/status.js';
-import type { ReplicatedLogStatus } from '../../log/replicated-log.js';
-import { firstPods, hasMoved, isInitialMember, shouldVote, ordinalOf, type PodSet } from './set.js';
-import { clusterOf, type InitialVolumes, type Volume } from './volume.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { FollowerStatus } from '../../consensus/leader-log/node/status.ts';
+import type { ReplicatedLogStatus } from '../../log/replicated-log.ts';
+import { firstPods, hasMoved, isInitialMember, shouldVote, ordinalOf, type PodSet } from './set.ts';
+import { clusterOf, type InitialVolumes, type Volume } from './volume.ts';
 
 /*
  * Decides when a pod of a Kubernetes StatefulSet bootstraps a cluster, and which membership changes the leader makes as

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/core/node-id.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
 import {
   trySend,
   type Channel,
@@ -9,8 +9,8 @@ import {
   type SendQueue,
   type Transport,
   type TransportStatus,
-} from '../../../base/core/transport.js';
-import { VOLUME_ID_LENGTH } from './volume.js';
+} from '../../../base/core/transport.ts';
+import { VOLUME_ID_LENGTH } from './volume.ts';
 
 /**
  * A wrapper around the transport of a pod. It blocks all messages until it is opened for a cluster. It then appends the

@@ -1,7 +1,7 @@
 /** The messages with which the pods of a Kubernetes StatefulSet coordinate, outside the consensus protocol. */
-import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { MAX_DOMAIN_LENGTH } from './set.js';
-import { parseVolume, type Volume } from './volume.js';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { MAX_DOMAIN_LENGTH } from './set.ts';
+import { parseVolume, type Volume } from './volume.ts';
 
 /** The heartbeat that each pod sends periodically to all connected pods. */
 export interface Hello {

@@ -2,18 +2,18 @@
  * Runs a cluster on a Kubernetes StatefulSet without an operator. The pods exchange heartbeats ("hellos"), bootstrap
  * the cluster once, and then add and remove members as pods come and go.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.js';
-import type { Channel, Transport } from '../../../base/core/transport.js';
-import { sleepInBackground, WakeablePause, withTimeout } from '../../../base/waiting/index.js';
-import { setRedirect } from '../../../io/driver/member-addresses.js';
-import { inOrder } from '../../../io/driver/members.js';
-import { isSameDomain } from '../../../io/transport/stream/hello.js';
-import type { MemberProblem } from '../../log/problems.js';
-import type { MembershipManager } from '../../log/membership-manager.js';
-import { every } from '../every.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import type { Channel, Transport } from '../../../base/core/transport.ts';
+import { sleepInBackground, WakeablePause, withTimeout } from '../../../base/waiting/index.ts';
+import { setRedirect } from '../../../io/driver/member-addresses.ts';
+import { inOrder } from '../../../io/driver/members.ts';
+import { isSameDomain } from '../../../io/transport/stream/hello.ts';
+import type { MemberProblem } from '../../log/problems.ts';
+import type { MembershipManager } from '../../log/membership-manager.ts';
+import { every } from '../every.ts';
 import {
   isFromOtherCluster,
   planBootstrap,
@@ -22,13 +22,13 @@ import {
   findOwnBootstrap,
   type PodView,
   type PodStep,
-} from './decisions.js';
-import { GatedTransport } from './gated-transport.js';
-import { parsePodMessage, type Hello, type Welcome } from './messages.js';
-import { hasRole, podProblems, otherClusterProblem } from './problems.js';
-import { addressOf, firstPods, isInitialMember, ordinalOf, withinDomain, type PodSet } from './set.js';
-import { applyMembershipStep, isExpectedError, type PodNode } from './steps.js';
-import { clusterOf, reconcileVolume, type InitialVolumes, type Volume, type VolumeStore } from './volume.js';
+} from './decisions.ts';
+import { GatedTransport } from './gated-transport.ts';
+import { parsePodMessage, type Hello, type Welcome } from './messages.ts';
+import { hasRole, podProblems, otherClusterProblem } from './problems.ts';
+import { addressOf, firstPods, isInitialMember, ordinalOf, withinDomain, type PodSet } from './set.ts';
+import { applyMembershipStep, isExpectedError, type PodNode } from './steps.ts';
+import { clusterOf, reconcileVolume, type InitialVolumes, type Volume, type VolumeStore } from './volume.ts';
 
 /** Options of {@link openPod}. */
 export interface PodOptions extends ReportOptions {

@@ -2,12 +2,12 @@
  * Explains why a pod of a StatefulSet is not working. The founders are the cluster's initial members. A volume's
  * `founding` identifies its cluster, and is `null` while the volume is blank.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { PeerStatus } from '../../../base/core/transport.js';
-import { seeRecoveryGuide } from '../../log/log-errors.js';
-import type { MemberProblem } from '../../log/problems.js';
-import { isNewcomer, isFromOtherCluster, type PodView } from './decisions.js';
-import { firstPods, shouldVote } from './set.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { PeerStatus } from '../../../base/core/transport.ts';
+import { seeRecoveryGuide } from '../../log/log-errors.ts';
+import type { MemberProblem } from '../../log/problems.ts';
+import { isNewcomer, isFromOtherCluster, type PodView } from './decisions.ts';
+import { firstPods, shouldVote } from './set.ts';
 
 const GUIDE = '(see docs/guide/stateful-set.md)';
 const AUTOMATIC_REMEDY = 'wait: the leader does this automatically';

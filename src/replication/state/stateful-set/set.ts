@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { MAX_MEMBERS, type Member } from '../../../io/driver/members.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { MAX_MEMBERS, type Member } from '../../../io/driver/members.ts';
 
 /** The settings shared by all pods of a StatefulSet. */
 export interface PodSet {

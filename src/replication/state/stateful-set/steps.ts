@@ -1,8 +1,8 @@
 /** Carries out the membership changes that the leader of a Kubernetes StatefulSet has decided on. */
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { LeaderLogNode } from '../../consensus/leader-log/node/node.js';
-import type { PodStep } from './decisions.js';
-import { addressOf, type PodSet } from './set.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { LeaderLogNode } from '../../consensus/leader-log/node/node.ts';
+import type { PodStep } from './decisions.ts';
+import { addressOf, type PodSet } from './set.ts';
 
 /**
  * The node methods that a pod uses. Raft and Zab nodes have them. `found` bootstraps a cluster, and `steward` holds the

@@ -1,11 +1,11 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { crc32 } from '../../../base/core/crc32.js';
-import { soon } from '../../../base/waiting/index.js';
-import { snapshotAtOnce } from '../../log/node-internals.js';
-import type { ReplicatedLog } from '../../log/replicated-log.js';
-import type { StateContents } from '../contents.js';
-import { encodeSnapshot } from '../snapshot.js';
-import type { UpdateChain } from './update.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { soon } from '../../../base/waiting/index.ts';
+import { snapshotAtOnce } from '../../log/node-internals.ts';
+import type { ReplicatedLog } from '../../log/replicated-log.ts';
+import type { StateContents } from '../contents.ts';
+import { encodeSnapshot } from '../snapshot.ts';
+import type { UpdateChain } from './update.ts';
 
 /**
  * The work that a member must do after a state's log has switched between its two formats: calls, which every member

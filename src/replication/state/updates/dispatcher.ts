@@ -3,23 +3,23 @@
  * applies only while the log holds updates, in which case `contents.chain` is set. The primary is normally the leader,
  * but the leader may appoint a follower as acting primary.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { meaningOf } from '../../../base/core/error-meaning.js';
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Report } from '../../../base/core/report.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { after } from '../../../base/waiting/index.js';
-import { NotLeaderError } from '../../log/log-errors.js';
-import type { ReplicatedLog } from '../../log/replicated-log.js';
-import type { CommandAnswer } from '../call-result.js';
-import { every } from '../every.js';
-import type { CollectionMachine } from '../machine.js';
-import type { Peers } from '../peers.js';
-import type { Versions } from '../versions.js';
-import type { LogKind } from './log-kind.js';
-import { SLOW_REMEDY, type SlowRun } from './lost-runs.js';
-import { Primary } from './primary.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { meaningOf } from '../../../base/core/error-meaning.ts';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { after } from '../../../base/waiting/index.ts';
+import { NotLeaderError } from '../../log/log-errors.ts';
+import type { ReplicatedLog } from '../../log/replicated-log.ts';
+import type { CommandAnswer } from '../call-result.ts';
+import { every } from '../every.ts';
+import type { CollectionMachine } from '../machine.ts';
+import type { Peers } from '../peers.ts';
+import type { Versions } from '../versions.ts';
+import type { LogKind } from './log-kind.ts';
+import { SLOW_REMEDY, type SlowRun } from './lost-runs.ts';
+import { Primary } from './primary.ts';
 
 /** The dependencies of a {@link Dispatcher}. */
 export interface DispatcherOptions {

@@ -2,20 +2,20 @@
  * The primary runs commands before they are committed, and packs their changes and results into updates for the other
  * members to apply. `changes.during` runs code as a command, and `changes.takeBack` rolls that command back.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { crc32 } from '../../../base/core/crc32.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { CommittedCommand } from '../../log/state-machine.js';
-import { parseSessionCommand } from '../../sessions/session-command.js';
-import type { DueCall } from '../scheduler.js';
-import { isRefused, toRefusal, type CommandAnswer, type CallResult, type Refusal } from '../call-result.js';
-import type { ExpirySlot } from '../collections/timetable.js';
-import { readCall, type StateCall } from '../command.js';
-import type { StateContents } from '../contents.js';
-import type { CollectionMachine } from '../machine.js';
-import { ANNOUNCEMENT } from '../programs.js';
-import { SLOW_MS, type LostRuns, type SlowRun } from './lost-runs.js';
-import { UpdateWriter, type Update } from './update.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { CommittedCommand } from '../../log/state-machine.ts';
+import { parseSessionCommand } from '../../sessions/session-command.ts';
+import type { DueCall } from '../scheduler.ts';
+import { isRefused, toRefusal, type CommandAnswer, type CallResult, type Refusal } from '../call-result.ts';
+import type { ExpirySlot } from '../collections/timetable.ts';
+import { readCall, type StateCall } from '../command.ts';
+import type { StateContents } from '../contents.ts';
+import type { CollectionMachine } from '../machine.ts';
+import { ANNOUNCEMENT } from '../programs.ts';
+import { SLOW_MS, type LostRuns, type SlowRun } from './lost-runs.ts';
+import { UpdateWriter, type Update } from './update.ts';
 
 /**
  * How many expired entries and timers one update handles; a query waits that long. It may handle up to four times as

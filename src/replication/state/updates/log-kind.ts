@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { MemberProblem } from '../../log/problems.js';
-import type { CollectionMachine } from '../machine.js';
-import type { Peers } from '../peers.js';
-import { UPDATES } from '../programs.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { MemberProblem } from '../../log/problems.ts';
+import type { CollectionMachine } from '../machine.ts';
+import type { Peers } from '../peers.ts';
+import { UPDATES } from '../programs.ts';
 
 /**
  * Decides when a state switches between its two replication modes. In `calls` mode the log contains the commands, and

@@ -2,7 +2,7 @@
  * A command that blocks the event loop for long can cause an election, so that its changes are never committed and the
  * client retries it. Such an execution is a "lost run". This file ends that cycle.
  */
-import type { Refusal } from '../call-result.js';
+import type { Refusal } from '../call-result.ts';
 
 /** One execution of a command that blocked the event loop for at least `SLOW_MS`. */
 export interface SlowRun {

@@ -2,10 +2,10 @@
  * Flow control for a primary's updates, which are the encoded changes of the commands that it ran. An epoch is one
  * member's period as the primary.
  */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { proposalLostError, replacedError } from '../../log/log-errors.js';
-import type { CommandAnswer } from '../call-result.js';
-import { encodePart } from './update.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { proposalLostError, replacedError } from '../../log/log-errors.ts';
+import type { CommandAnswer } from '../call-result.ts';
+import { encodePart } from './update.ts';
 
 const WINDOW_BYTES = 4 * 1024 ** 2;
 

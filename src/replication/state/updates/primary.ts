@@ -3,20 +3,20 @@
  * changes and results of a batch of commands. Its period in that role is an epoch, which starts with a log entry.
  * `contents.chain` holds the current epoch; it is `null` while every member runs each command itself (a log of calls).
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { OverloadedError, type QuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { soon } from '../../../base/waiting/index.js';
-import { replacedError } from '../../log/log-errors.js';
-import { notRunError, type CommandAnswer } from '../call-result.js';
-import type { CollectionMachine } from '../machine.js';
-import type { Versions } from '../versions.js';
-import { Epoch, type PreparedUpdate } from './epoch.js';
-import type { LogKind } from './log-kind.js';
-import { LostRuns, SLOW_MS, type SlowRun } from './lost-runs.js';
-import { UpdateSender, ProposalLimits } from './outbox.js';
-import { EPOCH_START } from './update.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { OverloadedError, type QuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { soon } from '../../../base/waiting/index.ts';
+import { replacedError } from '../../log/log-errors.ts';
+import { notRunError, type CommandAnswer } from '../call-result.ts';
+import type { CollectionMachine } from '../machine.ts';
+import type { Versions } from '../versions.ts';
+import { Epoch, type PreparedUpdate } from './epoch.ts';
+import type { LogKind } from './log-kind.ts';
+import { LostRuns, SLOW_MS, type SlowRun } from './lost-runs.ts';
+import { UpdateSender, ProposalLimits } from './outbox.ts';
+import { EPOCH_START } from './update.ts';
 
 /** The dependencies of a {@link Primary}. */
 export interface PrimaryOptions {

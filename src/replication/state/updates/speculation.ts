@@ -2,9 +2,9 @@
  * The primary runs commands before their changes (an "update") are committed. This file tracks those speculative
  * changes, so that they can be hidden from readers, and rolled back if the update is lost.
  */
-import { changesOf, redo, undo, visit, type ChangeLog, type ChangeList } from '../change-log.js';
-import type { Collection } from '../collections/collection.js';
-import type { UpdatePart, Update } from './update.js';
+import { changesOf, redo, undo, visit, type ChangeLog, type ChangeList } from '../change-log.ts';
+import type { Collection } from '../collections/collection.ts';
+import type { UpdatePart, Update } from './update.ts';
 
 /** A local update that is not committed yet. */
 export interface PendingUpdate extends Pick<UpdatePart, 'epoch' | 'sequence'> {

@@ -2,18 +2,18 @@
  * Applies committed updates on every member. An update holds the changes of commands that the primary ran, and may be
  * split over several log entries, called parts. An epoch is one member's period as the primary.
  */
-import { joinBytes } from '../../../base/core/bytes.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { replacedError } from '../../log/log-errors.js';
-import type { CommittedCommand } from '../../log/state-machine.js';
-import type { CommandAnswer, CallResult } from '../call-result.js';
-import { redo, visit } from '../change-log.js';
-import { readCall } from '../command.js';
-import type { StateContents } from '../contents.js';
-import type { MachineParts } from '../machine.js';
-import { ANNOUNCEMENT } from '../programs.js';
-import type { Store } from '../store.js';
-import { decodePart, decodeUpdate, isEpochStart, type UpdatePart, type Update } from './update.js';
+import { joinBytes } from '../../../base/core/bytes.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { replacedError } from '../../log/log-errors.ts';
+import type { CommittedCommand } from '../../log/state-machine.ts';
+import type { CommandAnswer, CallResult } from '../call-result.ts';
+import { redo, visit } from '../change-log.ts';
+import { readCall } from '../command.ts';
+import type { StateContents } from '../contents.ts';
+import type { MachineParts } from '../machine.ts';
+import { ANNOUNCEMENT } from '../programs.ts';
+import type { Store } from '../store.ts';
+import { decodePart, decodeUpdate, isEpochStart, type UpdatePart, type Update } from './update.ts';
 
 const APPLIED: CommandAnswer = { type: 'done' };
 

@@ -2,17 +2,17 @@
  * The format of updates. In a log of updates, only the primary runs commands, and it replicates their changes and
  * results. In the older log of calls, every member runs each command. An epoch is one member's period as the primary.
  */
-import { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { joinBytes } from '../../../base/core/bytes.js';
-import { MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { isRefused, type CallResult } from '../call-result.js';
-import { addChange, type ChangeList } from '../change-log.js';
-import type { Collection } from '../collections/collection.js';
-import { copyForStorage } from '../collections/stored-value.js';
-import { checkStateKey, type StateKey } from '../collections/keys.js';
-import type { Store } from '../store.js';
-import { readValue, writeValue } from '../values.js';
+import { ByteReader, ByteWriter } from '../../../base/codec/bytes.ts';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { joinBytes } from '../../../base/core/bytes.ts';
+import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import { isRefused, type CallResult } from '../call-result.ts';
+import { addChange, type ChangeList } from '../change-log.ts';
+import type { Collection } from '../collections/collection.ts';
+import { copyForStorage } from '../collections/stored-value.ts';
+import { checkStateKey, type StateKey } from '../collections/keys.ts';
+import type { Store } from '../store.ts';
+import { readValue, writeValue } from '../values.ts';
 
 /** The current position in a log of updates. Plain data. */
 export interface UpdateChain {

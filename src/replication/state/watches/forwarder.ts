@@ -2,13 +2,13 @@
  * A member that cannot run a watched query forwards the long poll to another member. To detect a lost request, it sends
  * periodic probes (`READ`), whose answers say which requests the other member still holds.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { withAnySignal } from '../../../base/waiting/index.js';
-import type { RequestHooks } from '../../../io/requests/late-requests.js';
-import type { RequestOptions } from '../../../io/requests/request.js';
-import { every } from '../every.js';
-import { PROBE_MS, READ, WATCH_TIMEOUT_MS, type WatchRequest } from './protocol.js';
-import { SentRounds } from './rounds.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { withAnySignal } from '../../../base/waiting/index.ts';
+import type { RequestHooks } from '../../../io/requests/late-requests.ts';
+import type { RequestOptions } from '../../../io/requests/request.ts';
+import { every } from '../every.ts';
+import { PROBE_MS, READ, WATCH_TIMEOUT_MS, type WatchRequest } from './protocol.ts';
+import { SentRounds } from './rounds.ts';
 
 type Ask = (request: WatchRequest | typeof READ, options: RequestOptions, hooks?: RequestHooks) => Promise<unknown>;
 

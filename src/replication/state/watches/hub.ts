@@ -2,17 +2,17 @@
  * The server side of watched queries. A client long-polls with a digest of the last result that it has, and is answered
  * when the query's result has a different digest.
  */
-import { ByteWriter } from '../../../base/codec/bytes.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { crc32 } from '../../../base/core/crc32.js';
-import { hashBytes32 } from '../../../base/hashing/key.js';
-import { Deadlines, onAbort, soon } from '../../../base/waiting/index.js';
-import type { ChangeVisitor } from '../change-log.js';
-import { decodeCall } from '../command.js';
-import type { CollectionMachine, ChangeObserver } from '../machine.js';
-import { writeValue } from '../values.js';
-import { checkWatchedCall, tooManyWatches, WAIT_MS, type WatchAnswer, type WatchRequest } from './protocol.js';
-import { ReaderIndex, ReadSet } from './readers.js';
+import { ByteWriter } from '../../../base/codec/bytes.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { hashBytes32 } from '../../../base/hashing/key.ts';
+import { Deadlines, onAbort, soon } from '../../../base/waiting/index.ts';
+import type { ChangeVisitor } from '../change-log.ts';
+import { decodeCall } from '../command.ts';
+import type { CollectionMachine, ChangeObserver } from '../machine.ts';
+import { writeValue } from '../values.ts';
+import { checkWatchedCall, tooManyWatches, WAIT_MS, type WatchAnswer, type WatchRequest } from './protocol.ts';
+import { ReaderIndex, ReadSet } from './readers.ts';
 
 /** Options of a {@link WatchHub}. */
 export interface WatchHubOptions {

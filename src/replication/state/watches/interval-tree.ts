@@ -1,5 +1,5 @@
 /** An interval tree, with which a member finds the watched queries whose key ranges contain a changed key. */
-import { isBefore, type StateKey } from '../collections/keys.js';
+import { isBefore, type StateKey } from '../collections/keys.ts';
 
 /** A range of keys, with an inclusive start and an exclusive end, and its value. */
 export interface Span<Item> {

@@ -1,6 +1,6 @@
 /** Tracks what each watched query has read, so that a change reruns only the queries that it can affect. */
-import type { Key } from '../../../base/core/key.js';
-import type { Collection } from '../collections/collection.js';
+import type { Key } from '../../../base/core/key.ts';
+import type { Collection } from '../collections/collection.ts';
 import {
   AFTER_ALL_KEYS,
   checkStateKey,
@@ -8,9 +8,9 @@ import {
   intervalOf,
   type Range,
   type StateKey,
-} from '../collections/keys.js';
-import type { QueryReads } from '../machine.js';
-import { IntervalTree } from './interval-tree.js';
+} from '../collections/keys.ts';
+import type { QueryReads } from '../machine.ts';
+import { IntervalTree } from './interval-tree.ts';
 
 /** After this many keys and ranges, each further read counts as a read of its whole collection. */
 const MAX_READS = 256;

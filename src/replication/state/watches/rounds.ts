@@ -1,5 +1,5 @@
-import { ResendError } from '../../sessions/route-errors.js';
-import type { ReadAnswer } from './protocol.js';
+import { ResendError } from '../../sessions/route-errors.ts';
+import type { ReadAnswer } from './protocol.ts';
 
 /*
  * Detects lost long polls. To a client, a lost watch request or answer looks the same as a query that has not changed.

@@ -2,10 +2,10 @@
  * The client side of watched queries. Each watch long-polls a member with the digest of its last result. A periodic
  * probe (`READ`) detects a dead member or a lost request, and the polls are then sent again.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkOptions } from '../../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { checkOptions } from '../../../base/core/options.ts';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import {
   checkSignal,
   onAbort,
@@ -13,16 +13,16 @@ import {
   sleepInBackground,
   holdProcessUntil,
   withAnySignal,
-} from '../../../base/waiting/index.js';
-import { checkCallOptions } from '../../../io/requests/call-options.js';
-import type { RequestOptions } from '../../../io/requests/request.js';
-import { withAttempts, type RetriedCall } from '../../sessions/attempts.js';
-import { isWorthRepeating } from '../../sessions/retrying-call.js';
-import { ResendError } from '../../sessions/route-errors.js';
-import { unwrapResult } from '../call-result.js';
-import { encodeCall } from '../command.js';
-import type { AnyState, LocalQueries, PlainArguments } from '../define.js';
-import { every } from '../every.js';
+} from '../../../base/waiting/index.ts';
+import { checkCallOptions } from '../../../io/requests/call-options.ts';
+import type { RequestOptions } from '../../../io/requests/request.ts';
+import { withAttempts, type RetriedCall } from '../../sessions/attempts.ts';
+import { isWorthRepeating } from '../../sessions/retrying-call.ts';
+import { ResendError } from '../../sessions/route-errors.ts';
+import { unwrapResult } from '../call-result.ts';
+import { encodeCall } from '../command.ts';
+import type { AnyState, LocalQueries, PlainArguments } from '../define.ts';
+import { every } from '../every.ts';
 import {
   checkWatchedCall,
   PROBE_MS,
@@ -32,8 +32,8 @@ import {
   WATCH_TIMEOUT_MS,
   type WatchAnswer,
   type WatchRequest,
-} from './protocol.js';
-import { RoundMissingError, SentRounds } from './rounds.js';
+} from './protocol.ts';
+import { RoundMissingError, SentRounds } from './rounds.ts';
 
 /** Options of a {@link WatchQuery}. */
 export interface WatchOptions {

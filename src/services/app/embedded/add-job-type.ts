@@ -1,4 +1,4 @@
-import type { JobOptions, WithIsoTime } from '../../jobs/draft.js';
+import type { JobOptions, WithIsoTime } from '../../jobs/draft.ts';
 
 // Adds `addJob` to the type of a command's context. It is a module augmentation, so that programs that do not import
 // `quorate/app` can build a `CommandContext` without it.

@@ -1,10 +1,10 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { createDraft, type JobOptions } from '../../jobs/draft.js';
-import type { WritableState } from '../../jobs/embedded/rows.js';
-import type { JobsState } from '../../jobs/embedded/state.js';
-import type { JobsLink } from '../../jobs/link.js';
-import { resolveQueueRules } from '../../jobs/rules.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { createDraft, type JobOptions } from '../../jobs/draft.ts';
+import type { WritableState } from '../../jobs/embedded/rows.ts';
+import type { JobsState } from '../../jobs/embedded/state.ts';
+import type { JobsLink } from '../../jobs/link.ts';
+import { resolveQueueRules } from '../../jobs/rules.ts';
 
 /**
  * Extends the replicated state of jobs with the implementation of `context.addJob`, which lets the user's commands

@@ -1,21 +1,21 @@
-import { isList } from '../../../base/core/members.js';
-import { pickOptions } from '../../../base/core/options.js';
-import type { LeaderRoute } from '../../../replication/sessions/leader-route.js';
+import { isList } from '../../../base/core/members.ts';
+import { pickOptions } from '../../../base/core/options.ts';
+import type { LeaderRoute } from '../../../replication/sessions/leader-route.ts';
 import {
   CLIENT_KEYS,
   openClientWith,
   type ClientOptions,
   type StateClient,
-} from '../../../replication/state/client.js';
-import { pickClusterCalls, type OperatorRoute } from '../../../replication/state/cluster/calls.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import { toStoreClient, type StoreClient } from '../../coordination/embedded/client.js';
-import { storeState } from '../../coordination/embedded/state.js';
-import type { ClientJobs } from '../../jobs/embedded/replica.js';
-import { createClientStreams, type ClientStreams } from '../../stream/embedded/replica.js';
-import { createEngineCloser } from '../closer.js';
-import { createEmbeddedParts, type EmbeddedParts, type AppOptionsOf } from './parts.js';
-import { appState, GROUP, STORE_GROUP, STREAMS_GROUP } from './state.js';
+} from '../../../replication/state/client.ts';
+import { pickClusterCalls, type OperatorRoute } from '../../../replication/state/cluster/calls.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import { toStoreClient, type StoreClient } from '../../coordination/embedded/client.ts';
+import { storeState } from '../../coordination/embedded/state.ts';
+import type { ClientJobs } from '../../jobs/embedded/replica.ts';
+import { createClientStreams, type ClientStreams } from '../../stream/embedded/replica.ts';
+import { createEngineCloser } from '../closer.ts';
+import { createEmbeddedParts, type EmbeddedParts, type AppOptionsOf } from './parts.ts';
+import { appState, GROUP, STORE_GROUP, STREAMS_GROUP } from './state.ts';
 
 /** An app that connects to an embedded cluster as a client, without being a member. */
 export interface AppClient<State extends AnyState = AnyState, ExtraCalls = object> extends EmbeddedParts<State> {

@@ -2,27 +2,27 @@
  * The shared rate limits of an embedded app, as token buckets in replicated state. A bucket is stored as the time at
  * which it will be full again, so a full bucket needs no entry.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { sha256 } from '../../../base/core/system.js';
-import type { Usage } from '../../../replication/state/capacity.js';
-import { counter } from '../../../replication/state/collections/counter.js';
-import { map } from '../../../replication/state/collections/map.js';
-import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { sha256 } from '../../../base/core/system.ts';
+import type { Usage } from '../../../replication/state/capacity.ts';
+import { counter } from '../../../replication/state/collections/counter.ts';
+import { map } from '../../../replication/state/collections/map.ts';
+import { orderedMap } from '../../../replication/state/collections/ordered-map.ts';
 import {
   defineState,
   type Calls,
   type CommandState,
   type QueryState,
   type StateDefinition,
-} from '../../../replication/state/define.js';
-import { debtAfter, escapeKey, prefixOf, type Charge } from '../../../traffic/resilience/fleet/limit-store.js';
+} from '../../../replication/state/define.ts';
+import { debtAfter, escapeKey, prefixOf, type Charge } from '../../../traffic/resilience/fleet/limit-store.ts';
 import {
   SHARED_KEYS,
   SharedRateLimiter,
   type SharedRateLimiterOptions,
-} from '../../../traffic/resilience/fleet/shared-rate-limiter.js';
-import { fitsReserve } from '../../engine-client/reserve.js';
+} from '../../../traffic/resilience/fleet/shared-rate-limiter.ts';
+import { fitsReserve } from '../../engine-client/reserve.ts';
 
 const collections = {
   /** When the bucket of each key is full again, in microseconds. */

@@ -2,35 +2,35 @@
  * Opens a member of an embedded app. Three replicas share one Raft node and log: a host replica, which owns the node,
  * and two guest replicas.
  */
-import { pickOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import { capacityOf } from '../../../replication/state/capacity.js';
-import { CLIENT_KEYS } from '../../../replication/state/client.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import { LOG_REPLICA_KEYS, openLogReplica, tuningOf } from '../../../replication/state/replica.js';
-import type { NodeParts, Replica, ReplicaNode, ReplicaOptions } from '../../../replication/state/replica.js';
-import { guestNode, SharedMachine } from '../../../replication/state/shared-log.js';
-import { GatedTransport } from '../../../replication/state/stateful-set/gated-transport.js';
-import { createEmbeddedStore } from '../../coordination/embedded/access.js';
+import { pickOptions } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { capacityOf } from '../../../replication/state/capacity.ts';
+import { CLIENT_KEYS } from '../../../replication/state/client.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import { LOG_REPLICA_KEYS, openLogReplica, tuningOf } from '../../../replication/state/replica.ts';
+import type { NodeParts, Replica, ReplicaNode, ReplicaOptions } from '../../../replication/state/replica.ts';
+import { guestNode, SharedMachine } from '../../../replication/state/shared-log.ts';
+import { GatedTransport } from '../../../replication/state/stateful-set/gated-transport.ts';
+import { createEmbeddedStore } from '../../coordination/embedded/access.ts';
 import {
   logLimits,
   serveStore,
   type ServedStore,
   type StoreMember,
   type StoreSettings,
-} from '../../coordination/embedded/replica.js';
-import type { CoordinationStore } from '../../coordination/store.js';
-import { createOperatorView } from '../../engine-client/member.js';
-import type { MemberJobs } from '../../jobs/embedded/replica.js';
+} from '../../coordination/embedded/replica.ts';
+import type { CoordinationStore } from '../../coordination/store.ts';
+import { createOperatorView } from '../../engine-client/member.ts';
+import type { MemberJobs } from '../../jobs/embedded/replica.ts';
 import {
   StreamsHost,
   type MemberStreams,
   type StreamsPlatform,
   type StreamsLimits,
-} from '../../stream/embedded/replica.js';
-import { createEngineCloser } from '../closer.js';
-import { createEmbeddedParts, type AppLimits, type EmbeddedParts, type AppOptionsOf } from './parts.js';
-import { appState, GROUP, splitMaxBytes, STORE_GROUP, STREAMS_GROUP } from './state.js';
+} from '../../stream/embedded/replica.ts';
+import { createEngineCloser } from '../closer.ts';
+import { createEmbeddedParts, type AppLimits, type EmbeddedParts, type AppOptionsOf } from './parts.ts';
+import { appState, GROUP, splitMaxBytes, STORE_GROUP, STREAMS_GROUP } from './state.ts';
 
 /** The options of a member beyond those of a replica. */
 export type MemberSettings = AppLimits &

@@ -1,24 +1,24 @@
-import { checkOptions, pickOptions } from '../../../base/core/options.js';
-import { checkClock, systemRandom } from '../../../base/core/system.js';
-import type { PartClient, WithParts, WithPayloadLimit } from '../../../replication/state/client.js';
-import type { AnyState, Calls } from '../../../replication/state/define.js';
+import { checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import type { PartClient, WithParts, WithPayloadLimit } from '../../../replication/state/client.ts';
+import type { AnyState, Calls } from '../../../replication/state/define.ts';
 import type {
   SharedRateLimiter,
   SharedRateLimiterOptions,
-} from '../../../traffic/resilience/fleet/shared-rate-limiter.js';
-import type { WithoutState } from '../../coordination/embedded/replica.js';
-import type { CoordinationStore } from '../../coordination/store.js';
-import { LINK_KEYS, type LinkOptions } from '../../engine-client/link.js';
-import { EmbeddedEngine } from '../../jobs/embedded/engine.js';
-import type { JobsState } from '../../jobs/embedded/state.js';
-import { Jobs } from '../../jobs/jobs.js';
-import type { Streams } from '../../stream/streams.js';
-import { replicatedTransactions } from '../../transaction/store/replicated.js';
-import type { transactionState } from '../../transaction/store/state.js';
-import type { TransactionStore } from '../../transaction/store/store.js';
-import { wakeChannels } from '../../transaction/store/wakes.js';
-import { EmbeddedRateLimiter, type LimitsState } from './limits.js';
-import { embeddedWakes, type wakesState } from './saga-wakes.js';
+} from '../../../traffic/resilience/fleet/shared-rate-limiter.ts';
+import type { WithoutState } from '../../coordination/embedded/replica.ts';
+import type { CoordinationStore } from '../../coordination/store.ts';
+import { LINK_KEYS, type LinkOptions } from '../../engine-client/link.ts';
+import { EmbeddedEngine } from '../../jobs/embedded/engine.ts';
+import type { JobsState } from '../../jobs/embedded/state.ts';
+import { Jobs } from '../../jobs/jobs.ts';
+import type { Streams } from '../../stream/streams.ts';
+import { replicatedTransactions } from '../../transaction/store/replicated.ts';
+import type { transactionState } from '../../transaction/store/state.ts';
+import type { TransactionStore } from '../../transaction/store/store.ts';
+import { wakeChannels } from '../../transaction/store/wakes.ts';
+import { EmbeddedRateLimiter, type LimitsState } from './limits.ts';
+import { embeddedWakes, type wakesState } from './saga-wakes.ts';
 
 /** The options of a replica or a client, as an application takes them. */
 export type AppOptionsOf<Options, State extends AnyState> = Omit<WithoutState<Options>, 'group'> &

@@ -4,15 +4,15 @@
  * coordinators watch. Compatibility: a leader that runs quorate 0.4 does not write to the buffer, so coordinators must
  * then poll.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { backOffMs, sleepInBackground } from '../../../base/waiting/index.js';
-import type { PartClient } from '../../../replication/state/client.js';
-import { counter } from '../../../replication/state/collections/counter.js';
-import { map } from '../../../replication/state/collections/map.js';
-import { defineState, type CommandState } from '../../../replication/state/define.js';
-import { EVENT, RETRY } from '../../transaction/records.js';
-import { hasEnded, type TransactionChange } from '../../transaction/store/store.js';
-import { CHANGED, ENDED, type WakeChannel, type WakeListener } from '../../transaction/store/wakes.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { backOffMs, sleepInBackground } from '../../../base/waiting/index.ts';
+import type { PartClient } from '../../../replication/state/client.ts';
+import { counter } from '../../../replication/state/collections/counter.ts';
+import { map } from '../../../replication/state/collections/map.ts';
+import { defineState, type CommandState } from '../../../replication/state/define.ts';
+import { EVENT, RETRY } from '../../transaction/records.ts';
+import { hasEnded, type TransactionChange } from '../../transaction/store/store.ts';
+import { CHANGED, ENDED, type WakeChannel, type WakeListener } from '../../transaction/store/wakes.ts';
 
 const RING_SIZE = 256;
 /** The delay after a read of the buffer, during which further wakes are batched. */

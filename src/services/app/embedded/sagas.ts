@@ -6,17 +6,17 @@
  * have stale or missing entries. A compacted saga stays in `rows` (all sagas) and `ended` (finished sagas by end time),
  * and counts towards `sagaBytes`, so that such a leader still deletes it on time.
  */
-import { sum } from '../../../base/core/arithmetic.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { Usage } from '../../../replication/state/capacity.js';
-import { counter } from '../../../replication/state/collections/counter.js';
-import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
-import { defineState, type AnyState, type CommandState, type QueryState } from '../../../replication/state/define.js';
-import { fitsReserve, isSmallTenant } from '../../engine-client/reserve.js';
-import { checksumOf } from '../../transaction/checksum.js';
-import { compactEvent } from '../../transaction/coordinator/events.js';
-import type { StoredStepOutcome, StoredEvent, StoredRun } from '../../transaction/coordinator/history.js';
-import { EVENT, isFailure, parseStoredName, RUN } from '../../transaction/records.js';
+import { sum } from '../../../base/core/arithmetic.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { Usage } from '../../../replication/state/capacity.ts';
+import { counter } from '../../../replication/state/collections/counter.ts';
+import { orderedMap } from '../../../replication/state/collections/ordered-map.ts';
+import { defineState, type AnyState, type CommandState, type QueryState } from '../../../replication/state/define.ts';
+import { fitsReserve, isSmallTenant } from '../../engine-client/reserve.ts';
+import { checksumOf } from '../../transaction/checksum.ts';
+import { compactEvent } from '../../transaction/coordinator/events.ts';
+import type { StoredStepOutcome, StoredEvent, StoredRun } from '../../transaction/coordinator/history.ts';
+import { EVENT, isFailure, parseStoredName, RUN } from '../../transaction/records.ts';
 import {
   countBytes,
   timeKey,
@@ -24,9 +24,9 @@ import {
   stepBytes,
   stepKeyRange,
   transactionState,
-} from '../../transaction/store/state.js';
-import { hasEnded, type NewTransaction, type TransactionChange } from '../../transaction/store/store.js';
-import { recordWake, wakesState } from './saga-wakes.js';
+} from '../../transaction/store/state.ts';
+import { hasEnded, type NewTransaction, type TransactionChange } from '../../transaction/store/store.ts';
+import { recordWake, wakesState } from './saga-wakes.ts';
 
 const quotaCollections = {
   sagaBytes: /* @__PURE__ */ counter(),

@@ -1,14 +1,14 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkClientSettings, type ClientSettings } from '../../../replication/state/client.js';
-import { combineStates } from '../../../replication/state/combine.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import { Store } from '../../../replication/state/store.js';
-import { checkMaxBytes } from '../../coordination/embedded/quota.js';
-import { jobsState } from '../../jobs/embedded/state.js';
-import { withAddJob } from './add-job.js';
-import { limitsState } from './limits.js';
-import type { AppLimits, AppOptionsOf } from './parts.js';
-import { sagasState } from './sagas.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkClientSettings, type ClientSettings } from '../../../replication/state/client.ts';
+import { combineStates } from '../../../replication/state/combine.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import { Store } from '../../../replication/state/store.ts';
+import { checkMaxBytes } from '../../coordination/embedded/quota.ts';
+import { jobsState } from '../../jobs/embedded/state.ts';
+import { withAddJob } from './add-job.ts';
+import { limitsState } from './limits.ts';
+import type { AppLimits, AppOptionsOf } from './parts.ts';
+import { sagasState } from './sagas.ts';
 
 /** The Raft group of an application. Clients reach the user's state, jobs, sagas and rate limits under this name. */
 export const GROUP = 'quorate-app';

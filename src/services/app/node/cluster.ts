@@ -1,16 +1,16 @@
-import { isLoopback, parseAddress } from '../../../base/core/address.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { pickOptions } from '../../../base/core/options.js';
-import { MemoryJournal } from '../../../io/storage/memory.js';
-import { MemoryNetwork } from '../../../io/transport/memory.js';
-import { fromFiles } from '../../../replication/state/node/tls-files.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import { memorySegmentFiles } from '../../stream/embedded/files.js';
-import type { AppEngine } from '../app.js';
-import { openAppReplica } from '../embedded/member.js';
-import { connectAppMembers, openAppMember } from './member.js';
-import type { AppOptions } from './options.js';
-import type { ClusterLocation } from './location.js';
+import { isLoopback, parseAddress } from '../../../base/core/address.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { pickOptions } from '../../../base/core/options.ts';
+import { MemoryJournal } from '../../../io/storage/memory.ts';
+import { MemoryNetwork } from '../../../io/transport/memory.ts';
+import { fromFiles } from '../../../replication/state/node/tls-files.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import { memorySegmentFiles } from '../../stream/embedded/files.ts';
+import type { AppEngine } from '../app.ts';
+import { openAppReplica } from '../embedded/member.ts';
+import { connectAppMembers, openAppMember } from './member.ts';
+import type { AppOptions } from './options.ts';
+import type { ClusterLocation } from './location.ts';
 
 /** Opens a member of the cluster that a URL names, or a client if the options name no member. */
 export function openClusterEngine(location: ClusterLocation, appOptions: AppOptions): Promise<AppEngine> {

@@ -2,31 +2,31 @@
 import { connect, type Socket } from 'node:net';
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import {
   exportsOf,
   requireInstalled,
   isNotInstalled,
   missingPackageError,
-} from '../../../base/core/optional-package.js';
-import { pickOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { waitAtMost } from '../../../base/waiting/index.js';
-import { checkServerOptions, type ServerOptions } from '../../../io/client/settings.js';
-import { checkEngineTls } from '../../../io/client/tls.js';
-import { borrowConnections, type Connections } from '../../../io/sql/table-access.js';
-import type { Database } from '../../../io/sql/database.js';
-import { mysqlDatabase, postgresConnector, postgresDatabase } from '../../../io/sql/drivers.js';
-import { connectOnce, knownPoolOf, poolOf, shareOf } from '../../../io/sql/pools.js';
-import { loadPostgres, PostgresClient } from '../../../io/sql/postgres-client.js';
-import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
-import { securityWarningOf, withoutVerificationFlags } from '../../../io/sql/url-security.js';
-import { parametersOf, readUrlTls } from '../../../io/sql/url-tls.js';
-import { openConnections } from '../../engine-client/postgres.js';
-import { createPgPool, readPgTls } from './pg-pool.js';
-import { PoolSockets } from './pool-sockets.js';
-import { sqliteDrivers } from './sqlite.js';
-import { shownScheme, type UrlSource } from './url.js';
+} from '../../../base/core/optional-package.ts';
+import { pickOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { waitAtMost } from '../../../base/waiting/index.ts';
+import { checkServerOptions, type ServerOptions } from '../../../io/client/settings.ts';
+import { checkEngineTls } from '../../../io/client/tls.ts';
+import { borrowConnections, type Connections } from '../../../io/sql/table-access.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { mysqlDatabase, postgresConnector, postgresDatabase } from '../../../io/sql/drivers.ts';
+import { connectOnce, knownPoolOf, poolOf, shareOf } from '../../../io/sql/pools.ts';
+import { loadPostgres, PostgresClient } from '../../../io/sql/postgres-client.ts';
+import { readPostgresUrl } from '../../../io/sql/postgres-url.ts';
+import { securityWarningOf, withoutVerificationFlags } from '../../../io/sql/url-security.ts';
+import { parametersOf, readUrlTls } from '../../../io/sql/url-tls.ts';
+import { openConnections } from '../../engine-client/postgres.ts';
+import { createPgPool, readPgTls } from './pg-pool.ts';
+import { PoolSockets } from './pool-sockets.ts';
+import { sqliteDrivers } from './sqlite.ts';
+import { shownScheme, type UrlSource } from './url.ts';
 
 /** A database that owns its connection pool. */
 export interface OpenedDatabase extends Connections {

@@ -2,20 +2,20 @@
  * Determines which schemas hold an app's tables, and which kind of key-value store the app uses. On PostgreSQL the
  * store is either a schema of its own, or plain tables beside those of jobs, streams and sagas.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
-import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.js';
-import { localBounds, type Database } from '../../../io/sql/database.js';
-import { classifySqlError } from '../../../io/sql/errors.js';
-import { warnOfLostData } from '../../../io/sql/format.js';
-import { findInPostgres, qualifierIn } from '../../../io/sql/locate.js';
-import { setsUpConnections } from '../../../io/sql/pools.js';
-import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
-import type { Query, Row } from '../../../io/sql/query.js';
-import { textOrNull } from '../../../io/sql/template.js';
-import { createSchemaSql } from '../../coordination/postgres/schema.js';
-import { storeSchemaOf } from '../../coordination/sql/tables.js';
-import { appTableNames, type ServerLocation } from './location.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.ts';
+import { localBounds, type Database } from '../../../io/sql/database.ts';
+import { classifySqlError } from '../../../io/sql/errors.ts';
+import { warnOfLostData } from '../../../io/sql/format.ts';
+import { findInPostgres, qualifierIn } from '../../../io/sql/locate.ts';
+import { setsUpConnections } from '../../../io/sql/pools.ts';
+import { readPostgresUrl } from '../../../io/sql/postgres-url.ts';
+import type { Query, Row } from '../../../io/sql/query.ts';
+import { textOrNull } from '../../../io/sql/template.ts';
+import { createSchemaSql } from '../../coordination/postgres/schema.ts';
+import { storeSchemaOf } from '../../coordination/sql/tables.ts';
+import { appTableNames, type ServerLocation } from './location.ts';
 
 /** The schema and table prefix that the user configured. */
 export interface TableNaming {

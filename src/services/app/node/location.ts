@@ -1,10 +1,10 @@
 /** Parses the URL given to `openApp` into a location: the engine, and the settings needed to reach it. */
-import { parseAddress } from '../../../base/core/address.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNodeId } from '../../../base/core/node-id.js';
-import type { EngineTlsOptions } from '../../../io/client/tls.js';
-import type { Database } from '../../../io/sql/database.js';
-import { URL_ARGUMENT, driverUrl, readStoreUrl, shownScheme, type StoreUrl, type UrlSource } from './url.js';
+import { parseAddress } from '../../../base/core/address.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNodeId } from '../../../base/core/node-id.ts';
+import type { EngineTlsOptions } from '../../../io/client/tls.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { URL_ARGUMENT, driverUrl, readStoreUrl, shownScheme, type StoreUrl, type UrlSource } from './url.ts';
 
 /** The members of an embedded cluster. */
 export interface ClusterLocation {

@@ -1,16 +1,16 @@
-import { checkRecord } from '../../../base/core/options.js';
-import { checkDirectory } from '../../../io/storage/file/options.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import { fetchBackup, type BackupCall } from '../../../replication/state/node/backup.js';
-import { openClientTransport, type ConnectOptions } from '../../../replication/state/node/connect.js';
-import { openMemberOn, pickMemberOptions, type MemberOptions } from '../../../replication/state/node/member.js';
-import type { InStatefulSet } from '../../../replication/state/node/stateful-set.js';
-import { defaultMaxBytes } from '../../coordination/node/heap.js';
-import { nodeCryptography } from '../../stream/node/cryptography.js';
-import { DirectoryFiles } from '../../stream/node/files.js';
-import { openAppClient, type AppClient } from '../embedded/client.js';
-import { openAppMemberWithHost, type AppMember, type MemberSettings } from '../embedded/member.js';
-import type { AppOptionsOf } from '../embedded/parts.js';
+import { checkRecord } from '../../../base/core/options.ts';
+import { checkDirectory } from '../../../io/storage/file/options.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import { fetchBackup, type BackupCall } from '../../../replication/state/node/backup.ts';
+import { openClientTransport, type ConnectOptions } from '../../../replication/state/node/connect.ts';
+import { openMemberOn, pickMemberOptions, type MemberOptions } from '../../../replication/state/node/member.ts';
+import type { InStatefulSet } from '../../../replication/state/node/stateful-set.ts';
+import { defaultMaxBytes } from '../../coordination/node/heap.ts';
+import { nodeCryptography } from '../../stream/node/cryptography.ts';
+import { DirectoryFiles } from '../../stream/node/files.ts';
+import { openAppClient, type AppClient } from '../embedded/client.ts';
+import { openAppMemberWithHost, type AppMember, type MemberSettings } from '../embedded/member.ts';
+import type { AppOptionsOf } from '../embedded/parts.ts';
 
 /** Options of {@link openAppMember}. */
 export type AppMemberOptions<State extends AnyState = AnyState> = AppOptionsOf<MemberOptions, State> & MemberSettings;

@@ -1,20 +1,20 @@
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkOptions, checkOptionKeysStrict } from '../../../base/core/options.js';
-import type { Database } from '../../../io/sql/database.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import { closeOnSignals } from '../../engine-client/node/close-on-signals.js';
-import type { App, AppEngine, RunningApp } from '../app.js';
-import { createApp, sagasUnsupportedError } from '../create-app.js';
-import { waitForServer } from './wait-for-server.js';
-import { APP_KEYS, type AppOptions, type DatabaseAppOptions } from './options.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkOptions, checkOptionKeysStrict } from '../../../base/core/options.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import { closeOnSignals } from '../../engine-client/node/close-on-signals.ts';
+import type { App, AppEngine, RunningApp } from '../app.ts';
+import { createApp, sagasUnsupportedError } from '../create-app.ts';
+import { waitForServer } from './wait-for-server.ts';
+import { APP_KEYS, type AppOptions, type DatabaseAppOptions } from './options.ts';
 import {
   parseDatabaseLocation,
   readAppUrl,
   type AppLocation,
   type DatabaseLocation,
   type ServerLocation,
-} from './location.js';
-import '../embedded/add-job-type.js';
+} from './location.ts';
+import '../embedded/add-job-type.ts';
 
 /**
  * Opens an application with a `state` on the engine that a URL names. This is a copy of the last overload. It comes
@@ -87,19 +87,19 @@ export async function openApp<State extends AnyState>(
 export async function openEngine(location: AppLocation | DatabaseLocation, options: AppOptions): Promise<AppEngine> {
   switch (location.engine) {
     case 'memory':
-      if (options.state === undefined) return (await import('../memory.js')).memoryEngine(options);
-      return (await import('./cluster.js')).openMemoryMember(options);
+      if (options.state === undefined) return (await import('../memory.ts')).memoryEngine(options);
+      return (await import('./cluster.ts')).openMemoryMember(options);
     case 'embedded':
-      return (await import('./cluster.js')).openClusterEngine(location, options);
+      return (await import('./cluster.ts')).openClusterEngine(location, options);
     case 'sql':
       refuseUnsupported(location, options);
-      return (await import('./sql.js')).openSql(location, options);
+      return (await import('./sql.ts')).openSql(location, options);
     case 'database':
       refuseUnsupported(location, options);
-      return (await import('./sql.js')).openOnDatabase(location, options);
+      return (await import('./sql.ts')).openOnDatabase(location, options);
     case 'redis':
       refuseUnsupported(location, options);
-      return (await import('./redis.js')).openRedis(location, options);
+      return (await import('./redis.ts')).openRedis(location, options);
   }
 }
 

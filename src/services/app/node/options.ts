@@ -1,9 +1,9 @@
-import type { AnyState } from '../../../replication/state/define.js';
-import type { MemberOptions } from '../../../replication/state/node/member.js';
-import type { StatefulSetOptions } from '../../../replication/state/node/stateful-set.js';
-import type { LinkOptions } from '../../engine-client/link.js';
-import type { AppSettings } from '../app.js';
-import type { MemberSettings } from '../embedded/member.js';
+import type { AnyState } from '../../../replication/state/define.ts';
+import type { MemberOptions } from '../../../replication/state/node/member.ts';
+import type { StatefulSetOptions } from '../../../replication/state/node/stateful-set.ts';
+import type { LinkOptions } from '../../engine-client/link.ts';
+import type { AppSettings } from '../app.ts';
+import type { MemberSettings } from '../embedded/member.ts';
 
 type MemberOnlyKeys = 'state' | 'members' | 'group' | 'onRequest' | 'replicate' | 'maxApplyDelayMs';
 

@@ -1,10 +1,10 @@
 /** Creates an app's PostgreSQL pool with the `pg` driver, and supports URL features that the driver lacks. */
 import type Pg from 'pg';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { EngineTls } from '../../../io/client/tls.js';
-import { isRefusedLogin } from '../../../io/sql/errors.js';
-import { splitHosts } from '../../../io/sql/postgres-url.js';
-import { forcesVerification, parametersOf, readUrlTls, type SecuredUrl } from '../../../io/sql/url-tls.js';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { EngineTls } from '../../../io/client/tls.ts';
+import { isRefusedLogin } from '../../../io/sql/errors.ts';
+import { splitHosts } from '../../../io/sql/postgres-url.ts';
+import { forcesVerification, parametersOf, readUrlTls, type SecuredUrl } from '../../../io/sql/url-tls.ts';
 
 /**
  * Whether the URL or environment has TLS settings that `pg` interprets itself. These are left to `pg`: it verifies

@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
-import { sum } from '../../../base/core/arithmetic.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { systemClock } from '../../../base/core/system.js';
-import { waitAtMost } from '../../../base/waiting/index.js';
-import { CLOSE_MS, DRAIN_MS } from '../../../base/waiting/work.js';
+import { sum } from '../../../base/core/arithmetic.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { waitAtMost } from '../../../base/waiting/index.ts';
+import { CLOSE_MS, DRAIN_MS } from '../../../base/waiting/work.ts';
 
 const PROBE_AFTER_MS = 2 * CLOSE_MS;
 

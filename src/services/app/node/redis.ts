@@ -1,16 +1,16 @@
-import { ClosedError } from '../../../base/core/errors.js';
-import { pickOptions } from '../../../base/core/options.js';
-import { loadRedis, type RedisClient } from '../../../io/redis/connection.js';
-import { checkScriptOptions, ScriptClient, type ScriptSettings } from '../../../io/redis/script-client.js';
-import { RedisRateLimiter } from '../../../traffic/resilience/fleet/redis-rate-limiter.js';
-import { connectRedis } from '../../coordination/redis/connect.js';
-import { LINK_KEYS, type Part } from '../../engine-client/link.js';
-import { connectRedisJobs } from '../../jobs/redis/connect.js';
-import { connectRedisStreams } from '../../stream/redis/connect.js';
-import { COMMON_KEYS, type AppEngine } from '../app.js';
-import { createEngineCloser } from '../closer.js';
-import type { AppOptions } from './options.js';
-import type { ServerLocation } from './location.js';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { pickOptions } from '../../../base/core/options.ts';
+import { loadRedis, type RedisClient } from '../../../io/redis/connection.ts';
+import { checkScriptOptions, ScriptClient, type ScriptSettings } from '../../../io/redis/script-client.ts';
+import { RedisRateLimiter } from '../../../traffic/resilience/fleet/redis-rate-limiter.ts';
+import { connectRedis } from '../../coordination/redis/connect.ts';
+import { LINK_KEYS, type Part } from '../../engine-client/link.ts';
+import { connectRedisJobs } from '../../jobs/redis/connect.ts';
+import { connectRedisStreams } from '../../stream/redis/connect.ts';
+import { COMMON_KEYS, type AppEngine } from '../app.ts';
+import { createEngineCloser } from '../closer.ts';
+import type { AppOptions } from './options.ts';
+import type { ServerLocation } from './location.ts';
 
 /** Opens all parts that Redis supports. */
 export async function openRedis(location: ServerLocation, options: AppOptions): Promise<AppEngine> {

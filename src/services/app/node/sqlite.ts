@@ -5,16 +5,16 @@
 import { existsSync, statSync } from 'node:fs';
 import nodeModule from 'node:module'; // a named import could clash with a bundler's `createRequire`
 import { dirname, sep } from 'node:path';
-import { QuorateError } from '../../../base/core/errors.js';
-import { requireInstalled, missingPackageError } from '../../../base/core/optional-package.js';
-import { pickOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { borrowConnections } from '../../../io/sql/table-access.js';
-import { sqliteDatabase, sqliteDatabaseOn, type DatabaseSettings, type SqliteHandle } from '../../../io/sql/drivers.js';
-import type { DriverQuery } from '../../../io/sql/query.js';
-import { sqliteQuery } from '../../../io/sql/sqlite-query.js';
-import type { HandleSource } from '../../../io/sql/sqlite-turns.js';
-import type { Drivers, OpenDatabase, OpenedDatabase } from './databases.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { requireInstalled, missingPackageError } from '../../../base/core/optional-package.ts';
+import { pickOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { borrowConnections } from '../../../io/sql/table-access.ts';
+import { sqliteDatabase, sqliteDatabaseOn, type DatabaseSettings, type SqliteHandle } from '../../../io/sql/drivers.ts';
+import type { DriverQuery } from '../../../io/sql/query.ts';
+import { sqliteQuery } from '../../../io/sql/sqlite-query.ts';
+import type { HandleSource } from '../../../io/sql/sqlite-turns.ts';
+import type { Drivers, OpenDatabase, OpenedDatabase } from './databases.ts';
 
 /** Forces a read, since opening a handle touches neither the file nor its write-ahead log. */
 const FIRST_READ = 'SELECT count(*) FROM sqlite_master';

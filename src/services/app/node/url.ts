@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
-import { readTextFile } from '../../../base/config/node/text-file.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { EngineTlsOptions } from '../../../io/client/tls.js';
-import type { TlsFiles } from '../../../replication/state/node/tls-files.js';
+import { readTextFile } from '../../../base/config/node/text-file.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { EngineTlsOptions } from '../../../io/client/tls.ts';
+import type { TlsFiles } from '../../../replication/state/node/tls-files.ts';
 
 /** Where a URL was given, for error messages. */
 export interface UrlSource {

@@ -1,10 +1,10 @@
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { causesOf } from '../../../base/core/reason.js';
-import { checkClock } from '../../../base/core/system.js';
-import { retryTemporary } from '../../../base/waiting/index.js';
-import { isPermanent, isRefusedLogin } from '../../../io/sql/errors.js';
-import type { AppOptions } from './options.js';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { causesOf } from '../../../base/core/reason.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { retryTemporary } from '../../../base/waiting/index.ts';
+import { isPermanent, isRefusedLogin } from '../../../io/sql/errors.ts';
+import type { AppOptions } from './options.ts';
 
 const BACKOFF = { backoffMs: 100, maxBackoffMs: 1000 };
 

@@ -1,8 +1,8 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import type { ConsulClient } from './client.js';
-import { isLiteral, KeyCodec } from './keys.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import type { ConsulClient } from './client.ts';
+import { isLiteral, KeyCodec } from './keys.ts';
 
 /**
  * Chooses whether the store's key prefix is escaped in Consul, and returns the matching codec. By default the prefix is

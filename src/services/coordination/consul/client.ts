@@ -1,12 +1,12 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { withAnySignal } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../../../io/client/engine-calls.js';
-import { Endpoints } from '../requests/endpoints.js';
-import { networkError, readAnswerText } from '../requests/fetch.js';
-import type { HttpSettings } from '../requests/settings.js';
-import { errorFromMessage, errorFromStatus, wrongServerError } from './errors.js';
-import { RequestLimiter } from './request-limiter.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { withAnySignal } from '../../../base/waiting/index.ts';
+import { EngineCalls } from '../../../io/client/engine-calls.ts';
+import { Endpoints } from '../requests/endpoints.ts';
+import { networkError, readAnswerText } from '../requests/fetch.ts';
+import type { HttpSettings } from '../requests/settings.ts';
+import { errorFromMessage, errorFromStatus, wrongServerError } from './errors.ts';
+import { RequestLimiter } from './request-limiter.ts';
 
 /** The settings of a store on Consul. */
 export interface ConsulSettings extends HttpSettings {

@@ -1,13 +1,13 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter } from '../../../base/core/report.js';
-import type { Fetch } from '../requests/fetch.js';
-import { checkHttpOptions } from '../requests/settings.js';
-import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.js';
-import type { CoordinationStore } from '../store.js';
-import { CAPS, ConsulEngine } from './engine.js';
-import { isLiteral } from './keys.js';
-import { PROBE_KEY } from './reader.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reporter } from '../../../base/core/report.ts';
+import type { Fetch } from '../requests/fetch.ts';
+import { checkHttpOptions } from '../requests/settings.ts';
+import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.ts';
+import type { CoordinationStore } from '../store.ts';
+import { CAPS, ConsulEngine } from './engine.ts';
+import { isLiteral } from './keys.ts';
+import { PROBE_KEY } from './reader.ts';
 
 /** Options of {@link connectConsul}. */
 export interface ConsulOptions extends ServerStoreOptions {

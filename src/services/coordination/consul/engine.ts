@@ -2,20 +2,20 @@
  * Implements the coordination store on Consul's key-value API. Each write is one Consul transaction, which checks the
  * write's conditions and then changes the key.
  */
-import { toBase64 } from '../../../base/core/binary-text.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
-import type { Entry } from '../entry.js';
-import { conflictError, notHeldError } from '../errors.js';
-import { RollbackDetector } from '../rollback-detector.js';
-import { DEFAULT_CAPS, type Guard, type Listing, type StoreCapabilities } from '../store.js';
-import { ConsulClient, type ConsulSettings } from './client.js';
-import { chooseKeys } from './choose-keys.js';
-import { KeyCodec } from './keys.js';
-import { ConsulReader } from './reader.js';
-import { ConsulSessions } from './sessions.js';
-import { ChangeWaiter } from './waits.js';
+import { toBase64 } from '../../../base/core/binary-text.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
+import type { Entry } from '../entry.ts';
+import { conflictError, notHeldError } from '../errors.ts';
+import { RollbackDetector } from '../rollback-detector.ts';
+import { DEFAULT_CAPS, type Guard, type Listing, type StoreCapabilities } from '../store.ts';
+import { ConsulClient, type ConsulSettings } from './client.ts';
+import { chooseKeys } from './choose-keys.ts';
+import { KeyCodec } from './keys.ts';
+import { ConsulReader } from './reader.ts';
+import { ConsulSessions } from './sessions.ts';
+import { ChangeWaiter } from './waits.ts';
 
 /** One operation of a transaction. For a condition, `conditionError` creates the error to throw if it fails. */
 interface Step {

@@ -1,7 +1,7 @@
 /** Converts Consul's error responses to `QuorateError`s. */
-import { QuorateError } from '../../../base/core/errors.js';
-import { tagServerError, unavailableError } from '../../../io/client/errors.js';
-import { SessionLostError } from '../errors.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { tagServerError, unavailableError } from '../../../io/client/errors.ts';
+import { SessionLostError } from '../errors.ts';
 
 /**
  * Classifies an error by its message. The status is no help: Consul sends most errors with 500, and transaction errors

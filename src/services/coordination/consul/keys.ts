@@ -1,5 +1,5 @@
-import { encoder } from '../../../base/core/utf8.js';
-import { decoder } from '../entry.js';
+import { encoder } from '../../../base/core/utf8.ts';
+import { decoder } from '../entry.ts';
 
 const SLASH = 0x2f;
 const UNESCAPED_CHARACTER = /[\w-]/;

@@ -1,9 +1,9 @@
-import { fromBase64 } from '../../../base/core/binary-text.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import { StoredEntry, type Entry } from '../entry.js';
-import type { Listing } from '../store.js';
-import { WAIT_MS, type ConsulClient, type ConsulPair } from './client.js';
-import type { KeyCodec } from './keys.js';
+import { fromBase64 } from '../../../base/core/binary-text.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import { StoredEntry, type Entry } from '../entry.ts';
+import type { Listing } from '../store.ts';
+import { WAIT_MS, type ConsulClient, type ConsulPair } from './client.ts';
+import type { KeyCodec } from './keys.ts';
 
 /** How many operations a transaction may have. */
 export const MAX_OPERATIONS = 64;

@@ -1,6 +1,6 @@
-import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
-import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
-import { unavailableError } from '../../../io/client/errors.js';
+import { isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
+import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/index.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
 
 /** The maximum number of queued requests per limiter. */
 export const MAX_QUEUED = 10_000;

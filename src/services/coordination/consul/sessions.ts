@@ -1,8 +1,8 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { systemRandom } from '../../../base/core/system.js';
-import { hasServerErrorTag, nullOnError } from '../../../io/client/errors.js';
-import type { EngineSession } from '../engine.js';
-import type { ConsulClient, ConsulSettings } from './client.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { systemRandom } from '../../../base/core/system.ts';
+import { hasServerErrorTag, nullOnError } from '../../../io/client/errors.ts';
+import type { EngineSession } from '../engine.ts';
+import type { ConsulClient, ConsulSettings } from './client.ts';
 
 /**
  * The name of a placeholder node in Consul's catalog, to which sessions are attached. A real agent's node is avoided

@@ -1,10 +1,10 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { deferred, sleepInBackground, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
-import { outsideTrace } from '../../../io/requests/traced.js';
-import type { Entry } from '../entry.js';
-import type { Listing } from '../store.js';
-import { MAX_WAIT_MS } from './client.js';
-import { MAX_OPERATIONS, type ConsulReader } from './reader.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { deferred, sleepInBackground, unlessAborted, type Deferred } from '../../../base/waiting/index.ts';
+import { outsideTrace } from '../../../io/requests/traced.ts';
+import type { Entry } from '../entry.ts';
+import type { Listing } from '../store.ts';
+import { MAX_WAIT_MS } from './client.ts';
+import { MAX_OPERATIONS, type ConsulReader } from './reader.ts';
 
 /**
  * The maximum number of blocking queries per store. Each holds one of the 200 connections that an agent allows per

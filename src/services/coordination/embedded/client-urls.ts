@@ -1,6 +1,6 @@
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Peers } from '../../../replication/state/peers.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Peers } from '../../../replication/state/peers.ts';
 
 /** The name of the request that asks a member for the URLs at which it serves etcd clients. */
 export const CLIENT_URLS = 'client-urls';

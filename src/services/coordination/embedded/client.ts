@@ -1,9 +1,9 @@
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
-import type { ReportOptions } from '../../../base/core/report.js';
-import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { retryTemporary } from '../../../base/waiting/index.js';
-import { CALL, withAttempts } from '../../../replication/sessions/attempts.js';
-import { isWorthRepeating } from '../../../replication/sessions/retrying-call.js';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import type { ReportOptions } from '../../../base/core/report.ts';
+import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { retryTemporary } from '../../../base/waiting/index.ts';
+import { CALL, withAttempts } from '../../../replication/sessions/attempts.ts';
+import { isWorthRepeating } from '../../../replication/sessions/retrying-call.ts';
 import {
   CLIENT_KEYS,
   openClient,
@@ -12,15 +12,15 @@ import {
   type StateClient,
   type WithRouteSignal,
   type WithPayloadLimit,
-} from '../../../replication/state/client.js';
-import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
-import type { CoordinationStore } from '../store.js';
-import { createEmbeddedStore, createLeaseGranter, type StoreAccess } from './access.js';
-import { readChangesPaged, type ChangesPage } from './pages.js';
-import { GROUP } from './replica.js';
-import type { StoreStatus } from './service.js';
-import { storeState } from './state.js';
-import { WATCH_MS } from './watch-hub.js';
+} from '../../../replication/state/client.ts';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
+import type { CoordinationStore } from '../store.ts';
+import { createEmbeddedStore, createLeaseGranter, type StoreAccess } from './access.ts';
+import { readChangesPaged, type ChangesPage } from './pages.ts';
+import { GROUP } from './replica.ts';
+import type { StoreStatus } from './service.ts';
+import { storeState } from './state.ts';
+import { WATCH_MS } from './watch-hub.ts';
 
 /** Options of {@link openStoreClient}: the options of `openClient`, except `state`. */
 export type StoreClientOptions = Omit<ClientOptions<typeof storeState>, 'state'>;

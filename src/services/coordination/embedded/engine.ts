@@ -1,17 +1,17 @@
-import { fromBinary, keyText, toBinary } from '../../../base/core/binary-text.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { Calls } from '../../../replication/state/define.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
-import { StoredEntry, type Entry } from '../entry.js';
-import { conflictError, notHeldError, SessionLostError } from '../errors.js';
-import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
-import type { ChangesAfter, StoreChange } from '../watches.js';
-import type { StoreAccess } from './access.js';
-import { readRowsPaged } from './pages.js';
-import type { Change, KeyRow } from './read.js';
-import { ROW_FIELDS, rangeOf } from './rows.js';
-import type { storeState } from './state.js';
+import { fromBinary, keyText, toBinary } from '../../../base/core/binary-text.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { Calls } from '../../../replication/state/define.ts';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
+import { StoredEntry, type Entry } from '../entry.ts';
+import { conflictError, notHeldError, SessionLostError } from '../errors.ts';
+import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.ts';
+import type { ChangesAfter, StoreChange } from '../watches.ts';
+import type { StoreAccess } from './access.ts';
+import { readRowsPaged } from './pages.ts';
+import type { Change, KeyRow } from './read.ts';
+import { ROW_FIELDS, rangeOf } from './rows.ts';
+import type { storeState } from './state.ts';
 
 /**
  * Adapts the embedded store to the `StoreEngine` interface. Listings are read in pages that fit `roomBytes`, the

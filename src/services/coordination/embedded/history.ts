@@ -2,9 +2,9 @@
  * The change history of the embedded store. For each recent revision it records which keys changed and their previous
  * rows, so that watches can catch up and reads can see an earlier revision.
  */
-import { NumberMap } from '../../../base/collections/number-map.js';
-import type { CollectionKind } from '../../../replication/state/collections/collection.js';
-import type { Row } from './rows.js';
+import { NumberMap } from '../../../base/collections/number-map.ts';
+import type { CollectionKind } from '../../../replication/state/collections/collection.ts';
+import type { Row } from './rows.ts';
 
 /** The changes of one revision, as a flat list of pairs: the key, then its previous row (`null` if the key is new). */
 export type Changes = readonly (string | Row | null)[];

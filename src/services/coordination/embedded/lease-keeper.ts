@@ -1,11 +1,11 @@
-import type { Clock } from '../../../base/core/clock.js';
-import type { Report } from '../../../base/core/report.js';
-import { Deadlines, retryForever, onLeaseSkip } from '../../../base/waiting/index.js';
-import { throttleReports } from '../../../io/client/errors.js';
-import { NotLeaderError } from '../../../replication/log/log-errors.js';
-import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
-import type { storeState } from './state.js';
-import type { MaintenanceCalls } from './maintenance.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { Deadlines, retryForever, onLeaseSkip } from '../../../base/waiting/index.ts';
+import { throttleReports } from '../../../io/client/errors.ts';
+import { NotLeaderError } from '../../../replication/log/log-errors.ts';
+import type { Replica, ReplicaNode } from '../../../replication/state/replica.ts';
+import type { storeState } from './state.ts';
+import type { MaintenanceCalls } from './maintenance.ts';
 
 /** Options of {@link LeaseKeeper}. */
 export interface LeaseKeeperOptions {

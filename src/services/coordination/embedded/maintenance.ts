@@ -1,11 +1,11 @@
-import { resultOf } from '../../../replication/sessions/answer.js';
-import { plainCommand } from '../../../replication/sessions/session-command.js';
-import { unwrapResult } from '../../../replication/state/call-result.js';
-import { withTimestamp } from '../../../replication/state/calls/stamp.js';
-import { encodeCall } from '../../../replication/state/command.js';
-import type { Calls } from '../../../replication/state/define.js';
-import type { ReplicaNode } from '../../../replication/state/replica.js';
-import type { storeState } from './state.js';
+import { resultOf } from '../../../replication/sessions/answer.ts';
+import { plainCommand } from '../../../replication/sessions/session-command.ts';
+import { unwrapResult } from '../../../replication/state/call-result.ts';
+import { withTimestamp } from '../../../replication/state/calls/stamp.ts';
+import { encodeCall } from '../../../replication/state/command.ts';
+import type { Calls } from '../../../replication/state/define.ts';
+import type { ReplicaNode } from '../../../replication/state/replica.ts';
+import type { storeState } from './state.ts';
 
 /**
  * The maintenance commands that a leader proposes: `keep` takes over lease expiry from earlier leaders, `expire`

@@ -2,12 +2,12 @@
  * Splits large listings and watch responses into pages that fit in one message. Members produce the pages, and clients
  * fetch and reassemble them.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { WithPayloadLimit } from '../../../replication/state/client.js';
-import { ROW_BYTES } from './history.js';
-import { rowsAt, type Change, type KeyRow, type RangeRequest, type RangeResult } from './read.js';
-import { headOf, type ReadableStore, type Row } from './rows.js';
-import type { WatchAnswer } from './watch-hub.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { WithPayloadLimit } from '../../../replication/state/client.ts';
+import { ROW_BYTES } from './history.ts';
+import { rowsAt, type Change, type KeyRow, type RangeRequest, type RangeResult } from './read.ts';
+import { headOf, type ReadableStore, type Row } from './rows.ts';
+import type { WatchAnswer } from './watch-hub.ts';
 
 /** The maximum size of the rows in one page, unless it holds a single row. Encoding can double the size. */
 export const PAGE_BYTES = 1024 ** 2;

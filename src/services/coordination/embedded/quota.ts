@@ -2,19 +2,19 @@
  * Enforces the size limit of an embedded store. Before the leader proposes a command, it estimates how many bytes the
  * command adds, and reserves them until the command completes. A command that does not fit is rejected.
  */
-import { OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { parseSessionCommand } from '../../../replication/sessions/session-command.js';
-import { splitBatch } from '../../../replication/state/batch.js';
-import type { CommandAnswer } from '../../../replication/state/call-result.js';
-import type { StateCall } from '../../../replication/state/command.js';
-import type { LocalQueries } from '../../../replication/state/define.js';
-import { ROW_BYTES } from './history.js';
-import { lanesBySize, TINY_BYTES, type WriteLane } from './lanes.js';
-import type { SizeLimit } from './size-limit.js';
-import type { storeState } from './state.js';
-import type { Operation, Transaction } from './transaction.js';
-import { MAX_BYTES } from './write.js';
+import { OverloadedError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { parseSessionCommand } from '../../../replication/sessions/session-command.ts';
+import { splitBatch } from '../../../replication/state/batch.ts';
+import type { CommandAnswer } from '../../../replication/state/call-result.ts';
+import type { StateCall } from '../../../replication/state/command.ts';
+import type { LocalQueries } from '../../../replication/state/define.ts';
+import { ROW_BYTES } from './history.ts';
+import { lanesBySize, TINY_BYTES, type WriteLane } from './lanes.ts';
+import type { SizeLimit } from './size-limit.ts';
+import type { storeState } from './state.ts';
+import type { Operation, Transaction } from './transaction.ts';
+import { MAX_BYTES } from './write.ts';
 
 /** The size limit of an embedded store. */
 export interface StoreLimits {

@@ -1,5 +1,5 @@
-import { isInRange, type KeyRange } from './read.js';
-import { afterPrefix } from './rows.js';
+import { isInRange, type KeyRange } from './read.ts';
+import { afterPrefix } from './rows.ts';
 
 /** A tuple that starts with a key, such as a change of the store. */
 type Keyed = readonly [key: string, ...unknown[]];

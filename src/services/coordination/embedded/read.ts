@@ -2,9 +2,9 @@
  * Reads the embedded store's state: ranges of keys at the current or an earlier revision, and the changes that watches
  * report. A row is the record under a key: its value, revisions and lease.
  */
-import type { Changes } from './history.js';
-import { headOf, ROW_FIELDS, type ReadableStore, type Row } from './rows.js';
-import { refusal } from './write.js';
+import type { Changes } from './history.ts';
+import { headOf, ROW_FIELDS, type ReadableStore, type Row } from './rows.ts';
+import { refusal } from './write.ts';
 
 /** The range of keys to read. */
 export interface KeyRange {

@@ -2,14 +2,14 @@
  * Opens a member of an embedded store: a replica of the store's state, together with the service that handles watches,
  * lease expiry and the size limit.
  */
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
-import { reporter, type ReportOptions } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import { withTimeout } from '../../../base/waiting/index.js';
-import { NotLeaderError } from '../../../replication/log/log-errors.js';
-import { capacityOf } from '../../../replication/state/capacity.js';
-import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
-import type { WithRouteSignal } from '../../../replication/state/client.js';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { withTimeout } from '../../../base/waiting/index.ts';
+import { NotLeaderError } from '../../../replication/log/log-errors.ts';
+import { capacityOf } from '../../../replication/state/capacity.ts';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
+import type { WithRouteSignal } from '../../../replication/state/client.ts';
 import {
   LOG_REPLICA_KEYS,
   openReplica,
@@ -20,15 +20,15 @@ import {
   type Replica,
   type ReplicaNode,
   type ReplicaOptions,
-} from '../../../replication/state/replica.js';
-import type { CoordinationStore } from '../store.js';
-import { createEmbeddedStore, createLeaseGranter, type StoreAccess } from './access.js';
-import { skipToRevision } from './restored.js';
-import { minBytesOf } from './result-size.js';
-import { checkMaxBytes, type StoreLimits } from './quota.js';
-import { StoreService, type StoreContents, type StoreResource, type StoreStatus } from './service.js';
-import { overheadBudget, SizeLimit, type HeapHeadroom } from './size-limit.js';
-import { storeState } from './state.js';
+} from '../../../replication/state/replica.ts';
+import type { CoordinationStore } from '../store.ts';
+import { createEmbeddedStore, createLeaseGranter, type StoreAccess } from './access.ts';
+import { skipToRevision } from './restored.ts';
+import { minBytesOf } from './result-size.ts';
+import { checkMaxBytes, type StoreLimits } from './quota.ts';
+import { StoreService, type StoreContents, type StoreResource, type StoreStatus } from './service.ts';
+import { overheadBudget, SizeLimit, type HeapHeadroom } from './size-limit.ts';
+import { storeState } from './state.ts';
 
 /** A replica of a store. Its functions are internal to this package. */
 type StoreReplica<Node extends ReplicaNode = Replica['node']> = Replica<typeof storeState, Node>;

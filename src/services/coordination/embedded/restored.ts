@@ -1,5 +1,5 @@
-import { headOf, type WritableStore } from './rows.js';
-import { compactOldest } from './write.js';
+import { headOf, type WritableStore } from './rows.ts';
+import { compactOldest } from './write.ts';
 
 /**
  * After a restore from backup, makes new revisions continue above `revision`. Existing keys keep their revisions.

@@ -1,8 +1,8 @@
-import { counter } from '../../../replication/state/collections/counter.js';
-import { map } from '../../../replication/state/collections/map.js';
-import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
-import type { CommandState, QueryState } from '../../../replication/state/define.js';
-import { history } from './history.js';
+import { counter } from '../../../replication/state/collections/counter.ts';
+import { map } from '../../../replication/state/collections/map.ts';
+import { orderedMap } from '../../../replication/state/collections/ordered-map.ts';
+import type { CommandState, QueryState } from '../../../replication/state/define.ts';
+import { history } from './history.ts';
 
 /*
  * The data model of the embedded store. Keys and values are binary strings, with one byte per character. They therefore

@@ -1,25 +1,25 @@
-import { MalformedError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Report } from '../../../base/core/report.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import { isExpectedError } from '../../../io/driver/node-events.js';
-import { NotLeaderError } from '../../../replication/log/log-errors.js';
-import type { Usage } from '../../../replication/state/capacity.js';
-import { toClusterStatus, type MemberStatus } from '../../../replication/state/cluster/status.js';
-import { onNodeFailure } from '../../../replication/log/node-failure.js';
-import type { LogReplica } from '../../../replication/state/log-replica.js';
-import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
-import { CLIENT_URLS, ClientUrls } from './client-urls.js';
-import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
-import { pageOfChanges } from './pages.js';
-import { minBytesOf } from './result-size.js';
-import { StoreQuota } from './quota.js';
-import type { SizeLimit } from './size-limit.js';
-import type { storeState } from './state.js';
-import { createTurnQueue } from './turns.js';
-import { maintenanceCalls, type MaintenanceCalls } from './maintenance.js';
-import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
-import { MAX_HISTORY_BYTES } from './write.js';
+import { MalformedError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import { isExpectedError } from '../../../io/driver/node-events.ts';
+import { NotLeaderError } from '../../../replication/log/log-errors.ts';
+import type { Usage } from '../../../replication/state/capacity.ts';
+import { toClusterStatus, type MemberStatus } from '../../../replication/state/cluster/status.ts';
+import { onNodeFailure } from '../../../replication/log/node-failure.ts';
+import type { LogReplica } from '../../../replication/state/log-replica.ts';
+import type { Replica, ReplicaNode } from '../../../replication/state/replica.ts';
+import { CLIENT_URLS, ClientUrls } from './client-urls.ts';
+import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.ts';
+import { pageOfChanges } from './pages.ts';
+import { minBytesOf } from './result-size.ts';
+import { StoreQuota } from './quota.ts';
+import type { SizeLimit } from './size-limit.ts';
+import type { storeState } from './state.ts';
+import { createTurnQueue } from './turns.ts';
+import { maintenanceCalls, type MaintenanceCalls } from './maintenance.ts';
+import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.ts';
+import { MAX_HISTORY_BYTES } from './write.ts';
 
 /**
  * The requests that clients send to the leader, other than commands and queries. In a watch request, `skip` counts the

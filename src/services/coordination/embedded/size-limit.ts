@@ -1,5 +1,5 @@
-import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.js';
-import { MAX_BYTES } from './write.js';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.ts';
+import { MAX_BYTES } from './write.ts';
 
 /** Returns how many more bytes of heap the process may use. */
 export type HeapHeadroom = () => number;

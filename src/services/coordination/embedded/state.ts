@@ -2,8 +2,8 @@
  * The replicated state machine of the embedded store: its commands, followed by its queries. Each key holds a row, the
  * tuple `[value, created, modified, version, lease]`.
  */
-import { defineBuiltInState } from '../../../replication/state/define.js';
-import { readPage, type PageRequest } from './pages.js';
+import { defineBuiltInState } from '../../../replication/state/define.ts';
+import { readPage, type PageRequest } from './pages.ts';
 import {
   changesAfter,
   compactionTarget,
@@ -14,10 +14,10 @@ import {
   type KeyRow,
   type RangeRequest,
   type RangeResult,
-} from './read.js';
-import { collections, headOf, rangeOf, type Head, type ReadableStore, type Row, type WritableStore } from './rows.js';
-import { transact, type Transaction, type TransactionResult } from './transaction.js';
-import { compactOldest, refusal, RevisionWriter } from './write.js';
+} from './read.ts';
+import { collections, headOf, rangeOf, type Head, type ReadableStore, type Row, type WritableStore } from './rows.ts';
+import { transact, type Transaction, type TransactionResult } from './transaction.ts';
+import { compactOldest, refusal, RevisionWriter } from './write.ts';
 
 /**
  * The preconditions of a write: the key's revision (0 if it must not exist), and a lock key with the revision that it

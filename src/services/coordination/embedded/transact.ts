@@ -2,21 +2,21 @@
  * The public API for multi-key transactions and historical reads, which only embedded stores support. Historical
  * listings are fetched in pages that fit the client's payload limit (`roomBytes`).
  */
-import { toBinary } from '../../../base/core/binary-text.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { logOptionsOf } from '../background.js';
-import { checkKey, checkPrefix, checkRevision, checkSession, checkValue } from '../checks.js';
-import type { Entry } from '../entry.js';
-import type { Session } from '../session.js';
-import type { CoordinationStore, Listing } from '../store.js';
-import { signalOf } from '../waits.js';
-import { accessOf } from './access.js';
-import { awaitCall, toEntry } from './engine.js';
-import { readRowsPaged } from './pages.js';
-import { rangeOf } from './rows.js';
-import type { Comparison, Operation } from './transaction.js';
+import { toBinary } from '../../../base/core/binary-text.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { logOptionsOf } from '../background.ts';
+import { checkKey, checkPrefix, checkRevision, checkSession, checkValue } from '../checks.ts';
+import type { Entry } from '../entry.ts';
+import type { Session } from '../session.ts';
+import type { CoordinationStore, Listing } from '../store.ts';
+import { signalOf } from '../waits.ts';
+import { accessOf } from './access.ts';
+import { awaitCall, toEntry } from './engine.ts';
+import { readRowsPaged } from './pages.ts';
+import { rangeOf } from './rows.ts';
+import type { Comparison, Operation } from './transaction.ts';
 
 /**
  * A condition of a {@link StoreTransaction}: the key has this revision or this value. Revision `0n` means that the key

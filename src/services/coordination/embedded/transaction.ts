@@ -2,9 +2,9 @@
  * Executes etcd-style transactions (compare, then run one of two branches) inside the store's state machine. Each key
  * holds a row, the tuple `[value, created, modified, version, lease]`.
  */
-import { boundsOf, readRange, type KeyRange, type KeyRow, type RangeRequest, type RangeResult } from './read.js';
-import { ROW_FIELDS, type Row, type WritableStore } from './rows.js';
-import { refusal, RevisionWriter } from './write.js';
+import { boundsOf, readRange, type KeyRange, type KeyRow, type RangeRequest, type RangeResult } from './read.ts';
+import { ROW_FIELDS, type Row, type WritableStore } from './rows.ts';
+import { refusal, RevisionWriter } from './write.ts';
 
 /** A condition on all rows of a range. */
 export interface Comparison extends KeyRange {

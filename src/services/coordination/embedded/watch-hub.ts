@@ -1,10 +1,10 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { OverloadedError } from '../../../base/core/errors.js';
-import { Deadlines, onAbort } from '../../../base/waiting/index.js';
-import type { LocalQueries } from '../../../replication/state/define.js';
-import { RangeIndex } from './range-index.js';
-import type { Change, KeyRange } from './read.js';
-import type { storeState } from './state.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { OverloadedError } from '../../../base/core/errors.ts';
+import { Deadlines, onAbort } from '../../../base/waiting/index.ts';
+import type { LocalQueries } from '../../../replication/state/define.ts';
+import { RangeIndex } from './range-index.ts';
+import type { Change, KeyRange } from './read.ts';
+import type { storeState } from './state.ts';
 
 /** A long-poll request for the changes in a key range. */
 export interface WatchRequest extends KeyRange {

@@ -1,5 +1,5 @@
-import { ROW_BYTES } from './history.js';
-import { FIRST_REVISION, headOf, rangeOf, ROW_FIELDS, type Row, type WritableStore } from './rows.js';
+import { ROW_BYTES } from './history.ts';
+import { FIRST_REVISION, headOf, rangeOf, ROW_FIELDS, type Row, type WritableStore } from './rows.ts';
 
 /**
  * The hard size limit of every store, regardless of `maxBytes`. Do not change it: it decides which commands fail, so

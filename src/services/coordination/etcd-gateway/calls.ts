@@ -1,17 +1,17 @@
-import { OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import { withTimeout } from '../../../base/waiting/index.js';
-import { accessOf, type StoreAccess, type StoreCalls } from '../embedded/access.js';
-import { lanesBySize, TINY_BYTES } from '../embedded/lanes.js';
-import { FIRST_REVISION } from '../embedded/rows.js';
-import type { Operation } from '../embedded/transaction.js';
-import type { CoordinationStore } from '../store.js';
-import { responseAt, fromOperation, fromRange, fromTransaction, type EtcdResponse } from './responses.js';
-import { checkBytes } from './checks.js';
-import type { Fields } from './fields.js';
-import { readThrottled } from './ranges.js';
-import { toDelete, toPut, toRangeRequest, toTransaction } from './requests.js';
-import { checkReadable, compactionRevision, runTransaction } from './transactions.js';
-import { WatchFeed } from './watch-feed.js';
+import { OverloadedError, QuorateError } from '../../../base/core/errors.ts';
+import { withTimeout } from '../../../base/waiting/index.ts';
+import { accessOf, type StoreAccess, type StoreCalls } from '../embedded/access.ts';
+import { lanesBySize, TINY_BYTES } from '../embedded/lanes.ts';
+import { FIRST_REVISION } from '../embedded/rows.ts';
+import type { Operation } from '../embedded/transaction.ts';
+import type { CoordinationStore } from '../store.ts';
+import { responseAt, fromOperation, fromRange, fromTransaction, type EtcdResponse } from './responses.ts';
+import { checkBytes } from './checks.ts';
+import type { Fields } from './fields.ts';
+import { readThrottled } from './ranges.ts';
+import { toDelete, toPut, toRangeRequest, toTransaction } from './requests.ts';
+import { checkReadable, compactionRevision, runTransaction } from './transactions.ts';
+import { WatchFeed } from './watch-feed.ts';
 
 /** The longest TTL of a lease, in seconds: as in etcd. */
 const MAX_TTL = 9_000_000_000;

@@ -1,10 +1,10 @@
 /**
  * Applies etcd's limits to the transactions that the gateway receives, so that it rejects the same requests as etcd.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { isInRange, type KeyRange } from '../embedded/read.js';
-import { MAX_OPERATIONS, type Operation, type Transaction } from '../embedded/transaction.js';
-import { malformed } from './errors.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { isInRange, type KeyRange } from '../embedded/read.ts';
+import { MAX_OPERATIONS, type Operation, type Transaction } from '../embedded/transaction.ts';
+import { malformed } from './errors.ts';
 
 /** The maximum total size of a request's keys and values, in bytes, as in etcd. */
 export const MAX_REQUEST_BYTES = 1.5 * 1024 * 1024;

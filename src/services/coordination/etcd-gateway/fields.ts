@@ -1,4 +1,4 @@
-import { malformed } from './errors.js';
+import { malformed } from './errors.ts';
 
 /**
  * The fields of a request, by their names in etcd's `.proto` file, whether it came as JSON or as Protobuf. An absent

@@ -2,24 +2,24 @@
  * Serves etcd's JSON API over HTTP from an embedded store: checks each request, routes it by path, and converts errors
  * to etcd's format.
  */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { decoder } from '../../../base/core/utf8.js';
-import { linkAbort } from '../../../base/waiting/index.js';
-import { hostOf } from '../../../traffic/http/cross-site.js';
-import { MessageMemory } from '../../../traffic/rpc/memory.js';
-import type { CoordinationStore } from '../store.js';
-import type { EtcdResponse } from './responses.js';
-import { EtcdCalls } from './calls.js';
-import { MAX_REQUEST_BYTES } from './checks.js';
-import { malformed, toEtcdRefusal } from './errors.js';
-import type { Fields } from './fields.js';
-import { RequestGuard, type GatewayOptions } from './request-guard.js';
-import { JsonFields, parseObjects } from './json.js';
-import { JsonCall } from './json-call.js';
-import { etcdMethods, type Caller, type Method, type Methods } from './methods.js';
-import { toWatchRequest, type WatchStreamRequest } from './requests.js';
-import { WatchStream } from './watch-stream.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { decoder } from '../../../base/core/utf8.ts';
+import { linkAbort } from '../../../base/waiting/index.ts';
+import { hostOf } from '../../../traffic/http/cross-site.ts';
+import { MessageMemory } from '../../../traffic/rpc/memory.ts';
+import type { CoordinationStore } from '../store.ts';
+import type { EtcdResponse } from './responses.ts';
+import { EtcdCalls } from './calls.ts';
+import { MAX_REQUEST_BYTES } from './checks.ts';
+import { malformed, toEtcdRefusal } from './errors.ts';
+import type { Fields } from './fields.ts';
+import { RequestGuard, type GatewayOptions } from './request-guard.ts';
+import { JsonFields, parseObjects } from './json.ts';
+import { JsonCall } from './json-call.ts';
+import { etcdMethods, type Caller, type Method, type Methods } from './methods.ts';
+import { toWatchRequest, type WatchStreamRequest } from './requests.ts';
+import { WatchStream } from './watch-stream.ts';
 
 /** The request handler of the etcd gateway, for an HTTP server. */
 export type GatewayHandler = (request: Request) => Promise<Response>;

@@ -1,12 +1,12 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { onAbort, soon } from '../../../base/waiting/index.js';
-import { SMALL_BYTES } from '../../../traffic/rpc/budget.js';
-import { BodyMessages, wholeBody } from '../../../traffic/rpc/http/bodies.js';
-import { buffersFullError, InputQuota, type MessageMemory } from '../../../traffic/rpc/memory.js';
-import { sizeOf, type EtcdResponse } from './responses.js';
-import { jsonParts, toJson } from './json.js';
-import type { WatchFeed } from './watch-feed.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { onAbort, soon } from '../../../base/waiting/index.ts';
+import { SMALL_BYTES } from '../../../traffic/rpc/budget.ts';
+import { BodyMessages, wholeBody } from '../../../traffic/rpc/http/bodies.ts';
+import { buffersFullError, InputQuota, type MessageMemory } from '../../../traffic/rpc/memory.ts';
+import { sizeOf, type EtcdResponse } from './responses.ts';
+import { jsonParts, toJson } from './json.ts';
+import type { WatchFeed } from './watch-feed.ts';
 
 const HEADERS = { 'content-type': 'application/json' };
 

@@ -1,7 +1,7 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import { sizeOf } from './responses.js';
-import { malformed } from './errors.js';
-import { Fields } from './fields.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { sizeOf } from './responses.ts';
+import { malformed } from './errors.ts';
+import { Fields } from './fields.ts';
 
 /** The fields of a JSON request. Protobuf's JSON mapping allows both snake_case and camelCase names. */
 export class JsonFields extends Fields {

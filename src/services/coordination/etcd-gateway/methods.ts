@@ -1,9 +1,9 @@
 /** The table of etcd's API methods and their handlers, which the JSON gateway and the gRPC server share. */
-import type { EtcdResponse } from './responses.js';
-import type { ResponseQuota, EtcdCalls, UnaryCall } from './calls.js';
-import { unimplemented } from './errors.js';
-import type { Fields } from './fields.js';
-import type { RequestGuard } from './request-guard.js';
+import type { EtcdResponse } from './responses.ts';
+import type { ResponseQuota, EtcdCalls, UnaryCall } from './calls.ts';
+import { unimplemented } from './errors.ts';
+import type { Fields } from './fields.ts';
+import type { RequestGuard } from './request-guard.ts';
 
 /** The context of a method call. */
 export interface Caller {

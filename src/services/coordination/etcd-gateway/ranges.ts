@@ -1,8 +1,8 @@
 /** Serves the range reads of etcd clients without letting large results block the event loop or exhaust memory. */
-import { SMALL_BYTES } from '../../../traffic/rpc/budget.js';
-import type { StoreCalls } from '../embedded/access.js';
-import { bytesOfRows } from '../embedded/pages.js';
-import type { RangeRequest, RangeResult } from '../embedded/read.js';
+import { SMALL_BYTES } from '../../../traffic/rpc/budget.ts';
+import type { StoreCalls } from '../embedded/access.ts';
+import { bytesOfRows } from '../embedded/pages.ts';
+import type { RangeRequest, RangeResult } from '../embedded/read.ts';
 
 /** The dependencies of {@link readThrottled}. */
 interface ReadContext {

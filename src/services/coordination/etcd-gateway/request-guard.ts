@@ -1,8 +1,8 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import { AllowedHosts } from '../../../traffic/http/allowed-hosts.js';
-import { checkOrigin, hostOf, isFromBrowser } from '../../../traffic/http/cross-site.js';
-import { Tokens, type Token } from '../../../traffic/http/tokens.js';
-import { malformed, noAuthentication } from './errors.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { AllowedHosts } from '../../../traffic/http/allowed-hosts.ts';
+import { checkOrigin, hostOf, isFromBrowser } from '../../../traffic/http/cross-site.ts';
+import { Tokens, type Token } from '../../../traffic/http/tokens.ts';
+import { malformed, noAuthentication } from './errors.ts';
 
 /** Options of `etcdGateway`. */
 export interface GatewayOptions {

@@ -1,8 +1,8 @@
 /** Converts the fields of etcd requests to the embedded store's range reads, transactions and watches. */
-import type { KeyRange, RangeRequest } from '../embedded/read.js';
-import { MAX_OPERATIONS, type Comparison, type Operation, type Transaction } from '../embedded/transaction.js';
-import { malformed } from './errors.js';
-import { parseEnum, type Fields } from './fields.js';
+import type { KeyRange, RangeRequest } from '../embedded/read.ts';
+import { MAX_OPERATIONS, type Comparison, type Operation, type Transaction } from '../embedded/transaction.ts';
+import { malformed } from './errors.ts';
+import { parseEnum, type Fields } from './fields.ts';
 
 /**
  * Reads the `key` field. An empty key is rejected, because it usually comes from an unset variable and is not meant to

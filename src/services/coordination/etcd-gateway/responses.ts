@@ -1,7 +1,7 @@
 /** Converts the embedded store's results to etcd's response messages. */
-import type { KeyRow, RangeResult } from '../embedded/read.js';
-import { minBytesOf } from '../embedded/result-size.js';
-import type { OperationResult, TransactionResult } from '../embedded/transaction.js';
+import type { KeyRow, RangeResult } from '../embedded/read.ts';
+import { minBytesOf } from '../embedded/result-size.ts';
+import type { OperationResult, TransactionResult } from '../embedded/transaction.ts';
 
 /**
  * A response with the fields of etcd's `.proto` file, in their order, ready to be written as JSON or as Protobuf. Bytes

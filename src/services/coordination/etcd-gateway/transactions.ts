@@ -1,8 +1,8 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import type { StoreCalls } from '../embedded/access.js';
-import type { KeyRow } from '../embedded/read.js';
-import { FIRST_REVISION, ROW_FIELDS, type Head } from '../embedded/rows.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import type { StoreCalls } from '../embedded/access.ts';
+import type { KeyRow } from '../embedded/read.ts';
+import { FIRST_REVISION, ROW_FIELDS, type Head } from '../embedded/rows.ts';
 import {
   MAX_OPERATIONS,
   satisfies,
@@ -11,10 +11,10 @@ import {
   type OperationResult,
   type Transaction,
   type TransactionResult,
-} from '../embedded/transaction.js';
-import type { CoordinationStore } from '../store.js';
-import { backOffAfter } from '../waits.js';
-import { checkTransaction } from './checks.js';
+} from '../embedded/transaction.ts';
+import type { CoordinationStore } from '../store.ts';
+import { backOffAfter } from '../waits.ts';
+import { checkTransaction } from './checks.ts';
 
 /*
  * Runs etcd transactions on the embedded store. Transactions in the store's log differ from etcd's in three ways, which

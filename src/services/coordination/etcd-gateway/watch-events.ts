@@ -1,11 +1,11 @@
 /** Filters the store's changes for one etcd watch, and splits them into responses of limited size. */
-import { ROW_BYTES } from '../embedded/history.js';
-import { PAGE_BYTES } from '../embedded/pages.js';
-import { isInRange } from '../embedded/read.js';
-import type { Row } from '../embedded/rows.js';
-import { keyValue } from './responses.js';
-import type { WatchSpec } from './requests.js';
-import type { WatchEvent } from './watch-feed.js';
+import { ROW_BYTES } from '../embedded/history.ts';
+import { PAGE_BYTES } from '../embedded/pages.ts';
+import { isInRange } from '../embedded/read.ts';
+import type { Row } from '../embedded/rows.ts';
+import { keyValue } from './responses.ts';
+import type { WatchSpec } from './requests.ts';
+import type { WatchEvent } from './watch-feed.ts';
 
 /** The events of one watch response. */
 export interface EventPage {

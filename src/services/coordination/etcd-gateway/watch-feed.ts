@@ -1,13 +1,13 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import { createStoreReporter, WATCH_FAILED } from '../background.js';
-import { accessOf, type StoreAccess } from '../embedded/access.js';
-import { RangeIndex } from '../embedded/range-index.js';
-import type { KeyRange } from '../embedded/read.js';
-import type { Head, Row } from '../embedded/rows.js';
-import { createTurnQueue } from '../embedded/turns.js';
-import type { CoordinationStore } from '../store.js';
-import { retryWatch } from '../waits.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import { createStoreReporter, WATCH_FAILED } from '../background.ts';
+import { accessOf, type StoreAccess } from '../embedded/access.ts';
+import { RangeIndex } from '../embedded/range-index.ts';
+import type { KeyRange } from '../embedded/read.ts';
+import type { Head, Row } from '../embedded/rows.ts';
+import { createTurnQueue } from '../embedded/turns.ts';
+import type { CoordinationStore } from '../store.ts';
+import { retryWatch } from '../waits.ts';
 
 /**
  * A change of a key, with the key's previous row. That row is `undefined` if {@link WatchFeed.rowBefore} must read it.

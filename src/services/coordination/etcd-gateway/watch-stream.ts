@@ -2,15 +2,15 @@
  * Implements etcd's Watch stream, on which one client creates and cancels many watches. Watches that are caught up
  * receive events from the server's shared `WatchFeed`; lagging watches read the store's history.
  */
-import { linkAbort, onAbort, WakeablePause } from '../../../base/waiting/index.js';
-import { ROW_BYTES } from '../embedded/history.js';
-import { PAGE_BYTES } from '../embedded/pages.js';
-import { FIRST_REVISION, type Head, type Row } from '../embedded/rows.js';
-import { WATCH_MS } from '../embedded/watch-hub.js';
-import { responseAt, type EtcdResponse } from './responses.js';
-import type { WatchSpec, WatchStreamRequest } from './requests.js';
-import { compactionRevision } from './transactions.js';
-import { firstPage, fragmentsOf, fromEvent, type EventPage } from './watch-events.js';
+import { linkAbort, onAbort, WakeablePause } from '../../../base/waiting/index.ts';
+import { ROW_BYTES } from '../embedded/history.ts';
+import { PAGE_BYTES } from '../embedded/pages.ts';
+import { FIRST_REVISION, type Head, type Row } from '../embedded/rows.ts';
+import { WATCH_MS } from '../embedded/watch-hub.ts';
+import { responseAt, type EtcdResponse } from './responses.ts';
+import type { WatchSpec, WatchStreamRequest } from './requests.ts';
+import { compactionRevision } from './transactions.ts';
+import { firstPage, fragmentsOf, fromEvent, type EventPage } from './watch-events.ts';
 import {
   MAX_KEY_BYTES,
   MAX_WATCHES,
@@ -18,7 +18,7 @@ import {
   type FeedReader,
   type WatchEvent,
   type WatchFeed,
-} from './watch-feed.js';
+} from './watch-feed.ts';
 
 interface Watch extends FeedListener {
   readonly id: bigint;

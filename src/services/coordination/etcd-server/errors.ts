@@ -1,9 +1,9 @@
 /** The errors that the etcd gRPC server sends to its clients. */
-import { meaningOf } from '../../../base/core/error-meaning.js';
-import { isQuorateError, type Outcome } from '../../../base/core/errors.js';
-import { RequestError } from '../../../io/requests/request.js';
-import { toEtcdRefusal } from '../etcd-gateway/errors.js';
-import { STATUSES } from '../../../traffic/rpc/status.js';
+import { meaningOf } from '../../../base/core/error-meaning.ts';
+import { isQuorateError, type Outcome } from '../../../base/core/errors.ts';
+import { RequestError } from '../../../io/requests/request.ts';
+import { toEtcdRefusal } from '../etcd-gateway/errors.ts';
+import { STATUSES } from '../../../traffic/rpc/status.ts';
 
 /** The gRPC status code for a bad request. */
 export const INVALID_ARGUMENT = 3;

@@ -1,10 +1,10 @@
 /** Access checks for calls to the etcd gRPC server. */
-import { QuorateError } from '../../../base/core/errors.js';
-import type { CallContext } from '../../../traffic/rpc/call-context.js';
-import type { Metadata } from '../../../traffic/rpc/metadata.js';
-import type { Middleware } from '../../../traffic/rpc/middleware.js';
-import type { RequestGuard } from '../etcd-gateway/request-guard.js';
-import { EtcdError, toEtcdError, INVALID_ARGUMENT, noLeaderError, UNAUTHENTICATED } from './errors.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { CallContext } from '../../../traffic/rpc/call-context.ts';
+import type { Metadata } from '../../../traffic/rpc/metadata.ts';
+import type { Middleware } from '../../../traffic/rpc/middleware.ts';
+import type { RequestGuard } from '../etcd-gateway/request-guard.ts';
+import { EtcdError, toEtcdError, INVALID_ARGUMENT, noLeaderError, UNAUTHENTICATED } from './errors.ts';
 
 /** Whether the client has asked for the call to fail if the member has no leader. */
 export function needsLeader(metadata: Metadata): boolean {

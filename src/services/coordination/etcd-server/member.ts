@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
-import { formatAddress, isLoopback, type HostPort } from '../../../base/core/address.js';
-import type { Cancel } from '../../../base/core/clock.js';
-import { soon } from '../../../base/waiting/index.js';
-import type { ReplicatedLogStatus } from '../../../replication/log/replicated-log.js';
-import type { ReplicaNode } from '../../../replication/state/replica.js';
-import type { ClientUrls } from '../embedded/client-urls.js';
-import type { StoreMember } from '../embedded/replica.js';
-import type { EtcdResponse } from '../etcd-gateway/responses.js';
-import type { Caller, MemberHandlers } from '../etcd-gateway/methods.js';
-import { NO_LEADER, noLeaderError } from './errors.js';
+import { formatAddress, isLoopback, type HostPort } from '../../../base/core/address.ts';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { soon } from '../../../base/waiting/index.ts';
+import type { ReplicatedLogStatus } from '../../../replication/log/replicated-log.ts';
+import type { ReplicaNode } from '../../../replication/state/replica.ts';
+import type { ClientUrls } from '../embedded/client-urls.ts';
+import type { StoreMember } from '../embedded/replica.ts';
+import type { EtcdResponse } from '../etcd-gateway/responses.ts';
+import type { Caller, MemberHandlers } from '../etcd-gateway/methods.ts';
+import { NO_LEADER, noLeaderError } from './errors.ts';
 
 /**
  * The etcd version that this server claims to be. It is the first 3.5 release that never sends a watch's progress

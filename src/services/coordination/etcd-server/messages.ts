@@ -1,4 +1,4 @@
-import type { Fields } from '../../../traffic/rpc/protobuf/messages.js';
+import type { Fields } from '../../../traffic/rpc/protobuf/messages.ts';
 
 /* The messages of etcd's API, with the names and numbers that its `.proto` files give their fields. */
 

@@ -1,8 +1,8 @@
-import { PROTOBUF_TYPE, type CallCodec } from '../../../traffic/rpc/codecs.js';
-import { messageCodec } from '../../../traffic/rpc/protobuf/messages.js';
-import type { EtcdResponse } from '../etcd-gateway/responses.js';
-import { Fields } from '../etcd-gateway/fields.js';
-import { MESSAGES } from './messages.js';
+import { PROTOBUF_TYPE, type CallCodec } from '../../../traffic/rpc/codecs.ts';
+import { messageCodec } from '../../../traffic/rpc/protobuf/messages.ts';
+import type { EtcdResponse } from '../etcd-gateway/responses.ts';
+import { Fields } from '../etcd-gateway/fields.ts';
+import { MESSAGES } from './messages.ts';
 
 /** The fields of a request that came as Protobuf. The codec has checked their types. */
 export class ProtobufFields extends Fields {

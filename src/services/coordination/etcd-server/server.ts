@@ -1,24 +1,24 @@
-import { isLoopback, type HostPort } from '../../../base/core/address.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNodeId } from '../../../base/core/node-id.js';
-import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
-import { reporter, type ReportOptions } from '../../../base/core/report.js';
-import { checkListen } from '../../../io/transport/tcp/address.js';
-import type { ReplicaNode } from '../../../replication/state/replica.js';
-import { openGrpcServer } from '../../../traffic/rpc/grpc/server.js';
-import type { GrpcTlsOptions } from '../../../traffic/rpc/grpc/tls.js';
-import { rpcServer } from '../../../traffic/rpc/server.js';
-import { accessOf } from '../embedded/access.js';
-import type { StoreMember } from '../embedded/replica.js';
-import { EtcdCalls } from '../etcd-gateway/calls.js';
-import { jsonGateway } from '../etcd-gateway/gateway.js';
-import { RequestGuard, type GatewayOptions } from '../etcd-gateway/request-guard.js';
-import { etcdMethods } from '../etcd-gateway/methods.js';
-import { stoppedError } from './errors.js';
-import { guardMiddleware } from './guard.js';
-import { EtcdMember } from './member.js';
-import { etcdServices } from './services.js';
-import { StreamTerminator } from './streams.js';
+import { isLoopback, type HostPort } from '../../../base/core/address.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNodeId } from '../../../base/core/node-id.ts';
+import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.ts';
+import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { checkListen } from '../../../io/transport/tcp/address.ts';
+import type { ReplicaNode } from '../../../replication/state/replica.ts';
+import { openGrpcServer } from '../../../traffic/rpc/grpc/server.ts';
+import type { GrpcTlsOptions } from '../../../traffic/rpc/grpc/tls.ts';
+import { rpcServer } from '../../../traffic/rpc/server.ts';
+import { accessOf } from '../embedded/access.ts';
+import type { StoreMember } from '../embedded/replica.ts';
+import { EtcdCalls } from '../etcd-gateway/calls.ts';
+import { jsonGateway } from '../etcd-gateway/gateway.ts';
+import { RequestGuard, type GatewayOptions } from '../etcd-gateway/request-guard.ts';
+import { etcdMethods } from '../etcd-gateway/methods.ts';
+import { stoppedError } from './errors.ts';
+import { guardMiddleware } from './guard.ts';
+import { EtcdMember } from './member.ts';
+import { etcdServices } from './services.ts';
+import { StreamTerminator } from './streams.ts';
 
 /** Options of {@link openEtcdServer}. A gRPC client sends `token` as its password, with any user name. */
 export interface EtcdServerOptions extends GatewayOptions, ReportOptions {

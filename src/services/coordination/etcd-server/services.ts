@@ -1,20 +1,20 @@
-import type { CallContext, ServedCall } from '../../../traffic/rpc/call-context.js';
-import { defineService, method, type, type StreamKind } from '../../../traffic/rpc/contract.js';
-import type { Implementation } from '../../../traffic/rpc/routes.js';
-import type { EtcdResponse } from '../etcd-gateway/responses.js';
-import type { EtcdCalls } from '../etcd-gateway/calls.js';
-import { unimplemented } from '../etcd-gateway/errors.js';
-import type { Fields } from '../etcd-gateway/fields.js';
-import type { Method, Methods } from '../etcd-gateway/methods.js';
-import { toWatchRequest, type WatchStreamRequest } from '../etcd-gateway/requests.js';
-import { WatchStream } from '../etcd-gateway/watch-stream.js';
-import type { CoordinationStore } from '../store.js';
-import { retryCall } from '../waits.js';
-import { toEtcdError } from './errors.js';
-import { needsLeader, tokenOf } from './guard.js';
-import type { EtcdMember } from './member.js';
-import { etcdCodec, ProtobufFields } from './protobuf.js';
-import { inBatches, type StreamTerminator } from './streams.js';
+import type { CallContext, ServedCall } from '../../../traffic/rpc/call-context.ts';
+import { defineService, method, type, type StreamKind } from '../../../traffic/rpc/contract.ts';
+import type { Implementation } from '../../../traffic/rpc/routes.ts';
+import type { EtcdResponse } from '../etcd-gateway/responses.ts';
+import type { EtcdCalls } from '../etcd-gateway/calls.ts';
+import { unimplemented } from '../etcd-gateway/errors.ts';
+import type { Fields } from '../etcd-gateway/fields.ts';
+import type { Method, Methods } from '../etcd-gateway/methods.ts';
+import { toWatchRequest, type WatchStreamRequest } from '../etcd-gateway/requests.ts';
+import { WatchStream } from '../etcd-gateway/watch-stream.ts';
+import type { CoordinationStore } from '../store.ts';
+import { retryCall } from '../waits.ts';
+import { toEtcdError } from './errors.ts';
+import { needsLeader, tokenOf } from './guard.ts';
+import type { EtcdMember } from './member.ts';
+import { etcdCodec, ProtobufFields } from './protobuf.ts';
+import { inBatches, type StreamTerminator } from './streams.ts';
 
 /** The dependencies of {@link etcdServices}. */
 export interface EtcdServiceDeps {

@@ -1,9 +1,9 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { linkAbort, WakeablePause } from '../../../base/waiting/index.js';
-import { every } from '../../../replication/state/every.js';
-import type { EtcdResponse } from '../etcd-gateway/responses.js';
-import type { Fields } from '../etcd-gateway/fields.js';
-import { toEtcdError, noLeaderError } from './errors.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { linkAbort, WakeablePause } from '../../../base/waiting/index.ts';
+import { every } from '../../../replication/state/every.ts';
+import type { EtcdResponse } from '../etcd-gateway/responses.ts';
+import type { Fields } from '../etcd-gateway/fields.ts';
+import { toEtcdError, noLeaderError } from './errors.ts';
 
 /**
  * The member checks for a leader every `LEADER_CHECK_MS`. After `MAX_MISSES` failed checks in a row, it ends the

@@ -2,16 +2,16 @@
  * Sends requests to etcd over HTTP. It handles login, failover between endpoints and streaming responses, and reports
  * data loss if etcd's revision goes backwards.
  */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { linkAbort, onAbort } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../../../io/client/engine-calls.js';
-import { hasServerErrorTag, unavailableError } from '../../../io/client/errors.js';
-import type { EngineCredentials } from '../checks.js';
-import { Endpoints } from '../requests/endpoints.js';
-import { isInBrowser, networkError, readAnswerText, readLines } from '../requests/fetch.js';
-import type { HttpSettings } from '../requests/settings.js';
-import { RollbackDetector } from '../rollback-detector.js';
-import { readAnswer, type Header } from './responses.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { linkAbort, onAbort } from '../../../base/waiting/index.ts';
+import { EngineCalls } from '../../../io/client/engine-calls.ts';
+import { hasServerErrorTag, unavailableError } from '../../../io/client/errors.ts';
+import type { EngineCredentials } from '../checks.ts';
+import { Endpoints } from '../requests/endpoints.ts';
+import { isInBrowser, networkError, readAnswerText, readLines } from '../requests/fetch.ts';
+import type { HttpSettings } from '../requests/settings.ts';
+import { RollbackDetector } from '../rollback-detector.ts';
+import { readAnswer, type Header } from './responses.ts';
 
 /** The settings of a store on etcd. */
 export interface EtcdSettings extends HttpSettings {

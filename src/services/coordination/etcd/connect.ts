@@ -1,10 +1,10 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkUser } from '../checks.js';
-import type { Fetch } from '../requests/fetch.js';
-import { checkHttpOptions } from '../requests/settings.js';
-import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
-import type { CoordinationStore } from '../store.js';
-import { EtcdEngine } from './engine.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkUser } from '../checks.ts';
+import type { Fetch } from '../requests/fetch.ts';
+import { checkHttpOptions } from '../requests/settings.ts';
+import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.ts';
+import type { CoordinationStore } from '../store.ts';
+import { EtcdEngine } from './engine.ts';
 
 /** Options of {@link connectEtcd}. */
 export interface EtcdOptions extends ServerStoreOptions {

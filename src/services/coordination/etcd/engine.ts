@@ -1,15 +1,15 @@
-import { toBase64 } from '../../../base/core/binary-text.js';
-import type { Clock } from '../../../base/core/clock.js';
-import type { QuorateError } from '../../../base/core/errors.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
-import type { Entry } from '../entry.js';
-import { conflictError, notHeldError } from '../errors.js';
-import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
-import type { StoreChange } from '../watches.js';
-import type { Header, RangeAnswer, TxnAnswer } from './responses.js';
-import { EtcdClient, type EtcdSettings } from './client.js';
-import { EtcdKeyCodec, NEWEST } from './keys.js';
-import { followRange, type RangeWatch } from './watch.js';
+import { toBase64 } from '../../../base/core/binary-text.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { QuorateError } from '../../../base/core/errors.ts';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
+import type { Entry } from '../entry.ts';
+import { conflictError, notHeldError } from '../errors.ts';
+import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.ts';
+import type { StoreChange } from '../watches.ts';
+import type { Header, RangeAnswer, TxnAnswer } from './responses.ts';
+import { EtcdClient, type EtcdSettings } from './client.ts';
+import { EtcdKeyCodec, NEWEST } from './keys.ts';
+import { followRange, type RangeWatch } from './watch.ts';
 
 /** The number of entries per page. Larger pages keep etcd busy long enough to delay other clients. */
 const PAGE_SIZE = 10_000;

@@ -1,7 +1,7 @@
-import { fromBase64, toBase64 } from '../../../base/core/binary-text.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { decoder, StoredEntry } from '../entry.js';
-import type { KeyValue } from './responses.js';
+import { fromBase64, toBase64 } from '../../../base/core/binary-text.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { decoder, StoredEntry } from '../entry.ts';
+import type { KeyValue } from './responses.ts';
 
 /** A key range in etcd's format. `range_end` is exclusive. */
 interface KeyRange {

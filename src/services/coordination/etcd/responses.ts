@@ -1,8 +1,8 @@
 /** The JSON responses of etcd, and the conversion of its failures to `QuorateError`s. */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { tagServerError, unavailableError } from '../../../io/client/errors.js';
-import { SessionLostError } from '../errors.js';
-import { parseObject } from '../recipes/json.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { tagServerError, unavailableError } from '../../../io/client/errors.ts';
+import { SessionLostError } from '../errors.ts';
+import { parseObject } from '../recipes/json.ts';
 
 /** An int64 in etcd's JSON encoding. Fields that are zero, false or empty are omitted. */
 type Int64 = string;

@@ -2,22 +2,22 @@
  * Watches a key prefix on etcd. When the stream breaks, it is reopened from the last revision seen. If changes may have
  * been missed, the watch reports a gap instead.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import type { Report } from '../../../base/core/report.js';
-import { backOffMs, linkAbort, onDeadline, sleepInBackground, retryTemporary } from '../../../base/waiting/index.js';
-import { throttleReports } from '../../../io/client/errors.js';
-import { revisionOf, type StoreChange } from '../watches.js';
-import { refusedWatchError, type WatchAnswer } from './responses.js';
-import type { EtcdClient, EtcdStream } from './client.js';
-import type { EtcdKeyCodec } from './keys.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { backOffMs, linkAbort, onDeadline, sleepInBackground, retryTemporary } from '../../../base/waiting/index.ts';
+import { throttleReports } from '../../../io/client/errors.ts';
+import { revisionOf, type StoreChange } from '../watches.ts';
+import { refusedWatchError, type WatchAnswer } from './responses.ts';
+import type { EtcdClient, EtcdStream } from './client.ts';
+import type { EtcdKeyCodec } from './keys.ts';
 import {
   checkpointIfUnchanged,
   verifyCheckpoint,
   readCheckpoint,
   checkpointOf,
   type HistoryCheckpoint,
-} from './history-checkpoint.js';
+} from './history-checkpoint.ts';
 
 /** Options of {@link followRange}. */
 export interface RangeWatch {

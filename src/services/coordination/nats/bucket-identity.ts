@@ -2,11 +2,11 @@
  * Detects that the NATS bucket of a store has lost data, because it was recreated or its sequence numbers went
  * backwards. The loss is reported as a `went-back` error.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import type { Bucket, BucketState } from './bucket.js';
-import type { NatsLink } from './connection.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import type { Bucket, BucketState } from './bucket.ts';
+import type { NatsLink } from './connection.ts';
 
 /** Options of {@link BucketIdentity}. */
 export interface BucketIdentityOptions {

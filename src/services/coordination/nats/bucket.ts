@@ -1,11 +1,11 @@
 /** Reads and writes a NATS key-value bucket directly through its JetStream stream. */
 import type { PubAck, StoredMsg, StreamConfig, StreamInfo } from '@nats-io/jetstream';
 import type { MsgHdrs, ServerInfo } from '@nats-io/transport-node';
-import { compactBytes } from '../../../base/core/bytes.js';
-import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
-import type { JetStream, NatsLink } from './connection.js';
-import { hadNoResponders, isJetStreamError, wasAlreadyDeleted } from './errors.js';
-import { retryWhileInFlight } from './in-flight.js';
+import { compactBytes } from '../../../base/core/bytes.ts';
+import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.ts';
+import type { JetStream, NatsLink } from './connection.ts';
+import { hadNoResponders, isJetStreamError, wasAlreadyDeleted } from './errors.ts';
+import { retryWhileInFlight } from './in-flight.ts';
 
 /** A message of a bucket. */
 export interface Message {

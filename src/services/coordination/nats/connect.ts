@@ -1,16 +1,16 @@
 import type * as Transport from '@nats-io/transport-node';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warn } from '../../../base/core/report.js';
-import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.js';
-import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.js';
-import type { CoordinationStore } from '../store.js';
-import { hasWriteRace } from './bucket.js';
-import { NatsLink, type NatsLinkOptions } from './connection.js';
-import { dial } from './dial.js';
-import { CAPS, NatsEngine } from './engine.js';
-import { loadNats } from './load.js';
-import { createLogin } from './login.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { warn } from '../../../base/core/report.ts';
+import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.ts';
+import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.ts';
+import type { CoordinationStore } from '../store.ts';
+import { hasWriteRace } from './bucket.ts';
+import { NatsLink, type NatsLinkOptions } from './connection.ts';
+import { dial } from './dial.ts';
+import { CAPS, NatsEngine } from './engine.ts';
+import { loadNats } from './load.ts';
+import { createLogin } from './login.ts';
 
 /** Options of {@link connectNats}. */
 export interface NatsOptions extends ServerStoreOptions {

@@ -1,12 +1,12 @@
 import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
 import type { NatsConnection, ServerInfo, Status } from '@nats-io/transport-node';
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, type Outcome } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { deferred, onAbort, unlessAborted } from '../../../base/waiting/index.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import { closeConnection } from './dial.js';
-import { hadNoResponders, isJetStreamError, storeError } from './errors.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError, type Outcome } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { deferred, onAbort, unlessAborted } from '../../../base/waiting/index.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import { closeConnection } from './dial.ts';
+import { hadNoResponders, isJetStreamError, storeError } from './errors.ts';
 
 /** The client objects that {@link NatsLink.run} passes to an action. */
 export interface JetStream {

@@ -3,11 +3,11 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { isIP, type Socket } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
-import { backOffMs } from '../../../base/waiting/index.js';
-import type { ServerSettings } from '../../../io/client/settings.js';
-import type { EngineTls } from '../../../io/client/tls.js';
-import { storeError } from './errors.js';
-import type { Login } from './login.js';
+import { backOffMs } from '../../../base/waiting/index.ts';
+import type { ServerSettings } from '../../../io/client/settings.ts';
+import type { EngineTls } from '../../../io/client/tls.ts';
+import { storeError } from './errors.ts';
+import type { Login } from './login.ts';
 
 /** The reconnect backoff. It is short because sessions can expire while disconnected. */
 const RECONNECT_BACKOFF = { backoffMs: 350, maxBackoffMs: 350 };

@@ -1,19 +1,19 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
-import type { Clock } from '../../../base/core/clock.js';
-import { linkAbort } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../../../io/client/engine-calls.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import type { ServerSettings } from '../../../io/client/settings.js';
-import { reportUnlessOutage } from '../background.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
-import type { Entry } from '../entry.js';
-import { conflictError, SessionLostError } from '../errors.js';
-import { RevisionPoller } from '../revision-poller.js';
-import { DEFAULT_CAPS, type Listing, type StoreCapabilities } from '../store.js';
-import { risksOf } from './bucket.js';
-import type { NatsLink } from './connection.js';
-import { NatsEntries, sessionsOf, type OwnedEntry } from './entries.js';
-import type { OpenSession } from './sessions.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { linkAbort } from '../../../base/waiting/index.ts';
+import { EngineCalls } from '../../../io/client/engine-calls.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import type { ServerSettings } from '../../../io/client/settings.ts';
+import { reportUnlessOutage } from '../background.ts';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
+import type { Entry } from '../entry.ts';
+import { conflictError, SessionLostError } from '../errors.ts';
+import { RevisionPoller } from '../revision-poller.ts';
+import { DEFAULT_CAPS, type Listing, type StoreCapabilities } from '../store.ts';
+import { risksOf } from './bucket.ts';
+import type { NatsLink } from './connection.ts';
+import { NatsEntries, sessionsOf, type OwnedEntry } from './entries.ts';
+import type { OpenSession } from './sessions.ts';
 
 /** Options of {@link NatsEngine}. */
 export interface NatsEngineOptions extends ServerSettings {

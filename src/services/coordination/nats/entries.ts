@@ -1,19 +1,19 @@
 /** Reads, writes and lists a store's entries in a NATS bucket. Deleting a key writes a tombstone message. */
 import type { MsgHdrs } from '@nats-io/transport-node';
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { byteLength } from '../../../base/core/utf8.js';
-import { StoredEntry } from '../entry.js';
-import type { Listing } from '../store.js';
-import { Bucket, revivesReplaced, type BucketState, type Message } from './bucket.js';
-import type { NatsLink } from './connection.js';
-import { FirstKeysCache, type FirstKeys } from './first-keys.js';
-import { decodeKey, encodeKey, filterOf } from './keys.js';
-import { BucketIdentity } from './bucket-identity.js';
-import { BucketQuota } from './quota.js';
-import { lastBefore } from './search.js';
-import { NatsSessions } from './sessions.js';
-import { OPERATION_HEADER, Tombstones, type Tombstone } from './tombstones.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { byteLength } from '../../../base/core/utf8.ts';
+import { StoredEntry } from '../entry.ts';
+import type { Listing } from '../store.ts';
+import { Bucket, revivesReplaced, type BucketState, type Message } from './bucket.ts';
+import type { NatsLink } from './connection.ts';
+import { FirstKeysCache, type FirstKeys } from './first-keys.ts';
+import { decodeKey, encodeKey, filterOf } from './keys.ts';
+import { BucketIdentity } from './bucket-identity.ts';
+import { BucketQuota } from './quota.ts';
+import { lastBefore } from './search.ts';
+import { NatsSessions } from './sessions.ts';
+import { OPERATION_HEADER, Tombstones, type Tombstone } from './tombstones.ts';
 
 /** Options of {@link NatsEntries}. */
 export interface EntriesOptions {

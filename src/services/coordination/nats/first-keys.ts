@@ -1,7 +1,7 @@
 /** Makes listings cheap on NATS, by caching the first keys of prefixes that have many keys or many tombstones. */
-import { evictOldest } from '../../../base/collections/evict.js';
-import type { Bucket, BucketState } from './bucket.js';
-import { decodeKey, filterOf } from './keys.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import type { Bucket, BucketState } from './bucket.ts';
+import { decodeKey, filterOf } from './keys.ts';
 
 /** The first keys under a prefix. Some of them may have been deleted. */
 export interface FirstKeys {

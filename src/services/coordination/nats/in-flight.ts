@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { sleep } from '../../../base/waiting/index.js';
-import { isJetStreamError } from './errors.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { sleep } from '../../../base/waiting/index.ts';
+import { isJetStreamError } from './errors.ts';
 
 /** The longest pause before another attempt, in milliseconds. All pauses together take about twice as long. */
 const MAX_PAUSE_MS = 256;

@@ -1,6 +1,6 @@
 /** Maps store keys to NATS subjects and back. */
-import { encoder } from '../../../base/core/utf8.js';
-import { decoder } from '../entry.js';
+import { encoder } from '../../../base/core/utf8.ts';
+import { decoder } from '../entry.ts';
 /** The characters that need no escaping in a subject token. */
 const UNESCAPED_CHARACTER = /^[\w-]$/;
 

@@ -1,9 +1,9 @@
 import type * as Transport from '@nats-io/transport-node';
-import { isBytes } from '../../../base/core/bytes.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { decoder } from '../entry.js';
-import type { NatsOptions } from './connect.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { decoder } from '../entry.ts';
+import type { NatsOptions } from './connect.ts';
 
 /** The credentials, as the NATS client accepts them. */
 export type Login = Pick<Transport.ConnectionOptions, 'user' | 'pass' | 'token' | 'authenticator'>;

@@ -1,5 +1,5 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import type { BucketState } from './bucket.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { BucketState } from './bucket.ts';
 
 /**
  * The fraction of a bucket that may be filled. The rest is reserved for deletions and for concurrent writes by other

@@ -1,8 +1,8 @@
 import type { StreamConfig } from '@nats-io/jetstream';
-import { unavailableError, nullOnError } from '../../../io/client/errors.js';
-import { newIdentity } from '../../../io/driver/group.js';
-import { Bucket } from './bucket.js';
-import type { NatsLink } from './connection.js';
+import { unavailableError, nullOnError } from '../../../io/client/errors.ts';
+import { newIdentity } from '../../../io/driver/group.ts';
+import { Bucket } from './bucket.ts';
+import type { NatsLink } from './connection.ts';
 
 /**
  * The supported TTLs, in seconds. A TTL applies to a whole bucket, so there is one bucket per TTL, and a session's TTL

@@ -11,10 +11,10 @@
  *   outlives the file of the tombstone.
  */
 import type { MsgHdrs } from '@nats-io/transport-node';
-import { evictOldest } from '../../../base/collections/evict.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { Bucket, BucketState, Message } from './bucket.js';
-import { decodeKey } from './keys.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { Bucket, BucketState, Message } from './bucket.ts';
+import { decodeKey } from './keys.ts';
 
 /** Options of {@link Tombstones}. */
 export interface TombstonesOptions {

@@ -5,9 +5,9 @@ import {
   currentHeapSettings,
   usableHeapBytes,
   type HeapSettings,
-} from '../../../replication/state/node/heap.js';
-import type { HeapHeadroom } from '../embedded/size-limit.js';
-import { MAX_BYTES } from '../embedded/write.js';
+} from '../../../replication/state/node/heap.ts';
+import type { HeapHeadroom } from '../embedded/size-limit.ts';
+import { MAX_BYTES } from '../embedded/write.ts';
 
 const MIB = 1024 ** 2;
 

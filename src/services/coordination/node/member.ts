@@ -1,19 +1,19 @@
-import { checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
-import { stopOnSignals } from '../../../base/waiting/shutdown.js';
-import type { BackupCall } from '../../../replication/state/node/backup.js';
-import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
+import { checkOptionKeysStrict, pickOptions } from '../../../base/core/options.ts';
+import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
+import type { BackupCall } from '../../../replication/state/node/backup.ts';
+import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.ts';
 import {
   MEMBER_KEYS,
   openMember,
   pickMemberOptions,
   type MemberOptions,
-} from '../../../replication/state/node/member.js';
-import type { InStatefulSet } from '../../../replication/state/node/stateful-set.js';
-import { toStoreClient, type StoreClient } from '../embedded/client.js';
-import { GROUP, logLimits, openStoreMember, type StoreMember, type WithoutState } from '../embedded/replica.js';
-import type { StoreLimits } from '../embedded/quota.js';
-import { storeState } from '../embedded/state.js';
-import { defaultMaxBytes, createHeapMeter } from './heap.js';
+} from '../../../replication/state/node/member.ts';
+import type { InStatefulSet } from '../../../replication/state/node/stateful-set.ts';
+import { toStoreClient, type StoreClient } from '../embedded/client.ts';
+import { GROUP, logLimits, openStoreMember, type StoreMember, type WithoutState } from '../embedded/replica.ts';
+import type { StoreLimits } from '../embedded/quota.ts';
+import { storeState } from '../embedded/state.ts';
+import { defaultMaxBytes, createHeapMeter } from './heap.ts';
 
 /** Options of {@link openStore}: the options of `openMember`, except `state`. */
 export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & StoreLimits;

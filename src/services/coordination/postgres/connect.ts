@@ -1,19 +1,19 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warn } from '../../../base/core/report.js';
-import { checkServerOptions } from '../../../io/client/settings.js';
-import { checkUrl } from '../../../io/client/url.js';
-import type { Connections } from '../../../io/sql/table-access.js';
-import type { Database } from '../../../io/sql/database.js';
-import { loadPostgres } from '../../../io/sql/postgres-client.js';
-import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
-import { warnOfSecurity } from '../../../io/sql/url-security.js';
-import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
-import type { CoordinationStore } from '../store.js';
-import { createPool, type PoolOptions } from './connections.js';
-import { PostgresEngine } from './engine.js';
-import { databasePool, listeningPool, wrapUserQuery } from './user-pool.js';
-import type { Pool, PostgresQuery } from './statements.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { warn } from '../../../base/core/report.ts';
+import { checkServerOptions } from '../../../io/client/settings.ts';
+import { checkUrl } from '../../../io/client/url.ts';
+import type { Connections } from '../../../io/sql/table-access.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { loadPostgres } from '../../../io/sql/postgres-client.ts';
+import { readPostgresUrl } from '../../../io/sql/postgres-url.ts';
+import { warnOfSecurity } from '../../../io/sql/url-security.ts';
+import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.ts';
+import type { CoordinationStore } from '../store.ts';
+import { createPool, type PoolOptions } from './connections.ts';
+import { PostgresEngine } from './engine.ts';
+import { databasePool, listeningPool, wrapUserQuery } from './user-pool.ts';
+import type { Pool, PostgresQuery } from './statements.ts';
 
 /** Options of {@link connectPostgres}. Pass one of `url`, `database` and `query`. */
 export interface PostgresOptions extends ServerStoreOptions {

@@ -1,6 +1,6 @@
-import { PostgresClient, type Postgres, type PostgresClientOptions } from '../../../io/sql/postgres-client.js';
-import { postgresError } from '../../../io/sql/postgres-errors.js';
-import type { Pool } from './statements.js';
+import { PostgresClient, type Postgres, type PostgresClientOptions } from '../../../io/sql/postgres-client.ts';
+import { postgresError } from '../../../io/sql/postgres-errors.ts';
+import type { Pool } from './statements.ts';
 
 /** Options of {@link createPool}. */
 export interface PoolOptions extends PostgresClientOptions {

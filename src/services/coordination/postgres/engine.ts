@@ -1,14 +1,14 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { encoder } from '../../../base/core/utf8.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
-import { StoredEntry, type Entry } from '../entry.js';
-import { requireWritten } from '../errors.js';
-import { rangeOf, type KeyRange } from '../key-range.js';
-import { RevisionPoller } from '../revision-poller.js';
-import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
-import type { PostgresRow, PostgresSettings, PostgresValue, StatementKind } from './statements.js';
-import { StoreTables } from './tables.js';
-import { WriteBatcher } from './writes.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
+import { StoredEntry, type Entry } from '../entry.ts';
+import { requireWritten } from '../errors.ts';
+import { rangeOf, type KeyRange } from '../key-range.ts';
+import { RevisionPoller } from '../revision-poller.ts';
+import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.ts';
+import type { PostgresRow, PostgresSettings, PostgresValue, StatementKind } from './statements.ts';
+import { StoreTables } from './tables.ts';
+import { WriteBatcher } from './writes.ts';
 
 /**
  * Implements the coordination store on PostgreSQL, by calling the SQL functions that `schema.ts` creates. The function

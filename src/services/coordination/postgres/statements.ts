@@ -2,13 +2,13 @@
  * Runs the SQL statements of a PostgreSQL store on a connection pool, with timeouts, retries after transaction
  * conflicts, and detection of stuck writes.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import type { LogOptions } from '../../../base/core/report.js';
-import { onAbort, retryTemporary } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../../../io/client/engine-calls.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import type { ServerSettings } from '../../../io/client/settings.js';
-import { isCollision, postgresError } from '../../../io/sql/postgres-errors.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { LogOptions } from '../../../base/core/report.ts';
+import { onAbort, retryTemporary } from '../../../base/waiting/index.ts';
+import { EngineCalls } from '../../../io/client/engine-calls.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import type { ServerSettings } from '../../../io/client/settings.ts';
+import { isCollision, postgresError } from '../../../io/sql/postgres-errors.ts';
 
 /** A parameter of a statement: bytes, `null`, or a string for every other type. */
 export type PostgresValue = string | Uint8Array | null;

@@ -2,14 +2,14 @@
  * Sets up the tables of a PostgreSQL store, and wraps its statements so that commits are durable and data loss on the
  * server is detected.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { warn } from '../../../base/core/report.js';
-import type { EngineCalls } from '../../../io/client/engine-calls.js';
-import { createAndWarnOfOtherStore } from '../other-store.js';
-import { needsSchemaSetup } from '../../../io/sql/postgres-errors.js';
-import { hasPrepareMark, markPrepared } from '../../../io/sql/prepared.js';
-import { isInGapSql, raiseToClockSql, raiseToFloorSql, type RaiseContext } from './revision-gaps.js';
-import { createSchemaSql, FORMAT, UPGRADES, upgradeSchemaSql } from './schema.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { warn } from '../../../base/core/report.ts';
+import type { EngineCalls } from '../../../io/client/engine-calls.ts';
+import { createAndWarnOfOtherStore } from '../other-store.ts';
+import { needsSchemaSetup } from '../../../io/sql/postgres-errors.ts';
+import { hasPrepareMark, markPrepared } from '../../../io/sql/prepared.ts';
+import { isInGapSql, raiseToClockSql, raiseToFloorSql, type RaiseContext } from './revision-gaps.ts';
+import { createSchemaSql, FORMAT, UPGRADES, upgradeSchemaSql } from './schema.ts';
 import {
   firstRowIfAllowed,
   StatementRunner,
@@ -19,7 +19,7 @@ import {
   type PostgresValue,
   type Send,
   type StatementKind,
-} from './statements.js';
+} from './statements.ts';
 
 /**
  * How far the revision jumps past the highest seen after a data loss. Other processes may have seen higher revisions.

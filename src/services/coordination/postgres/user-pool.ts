@@ -1,11 +1,11 @@
-import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
-import type { Connections } from '../../../io/sql/table-access.js';
-import type { Database } from '../../../io/sql/database.js';
-import { withSnakeCaseColumns } from '../../../io/sql/query.js';
-import { isReadOnly } from '../../../io/sql/postgres-errors.js';
-import { scopeToCall } from '../../../io/sql/pool-share.js';
-import type { PoolOptions } from './connections.js';
-import type { LazyQuery, Pool, PostgresQuery } from './statements.js';
+import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
+import type { Connections } from '../../../io/sql/table-access.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { withSnakeCaseColumns } from '../../../io/sql/query.ts';
+import { isReadOnly } from '../../../io/sql/postgres-errors.ts';
+import { scopeToCall } from '../../../io/sql/pool-share.ts';
+import type { PoolOptions } from './connections.ts';
+import type { LazyQuery, Pool, PostgresQuery } from './statements.ts';
 
 /**
  * Wraps the application's query function as a pool. It delivers no hints (change notifications), and `close` does

@@ -1,11 +1,11 @@
-import { toBase64 } from '../../../base/core/binary-text.js';
-import { Batch, deferred } from '../../../base/waiting/index.js';
-import { markPrepared } from '../../../io/sql/prepared.js';
-import type { PutConditions } from '../engine.js';
-import type { KeyRange } from '../key-range.js';
-import { sendBatch, type BatchedCall } from '../sql/send-batch.js';
-import type { PostgresRow, PostgresSettings, PostgresValue } from './statements.js';
-import type { StoreTables } from './tables.js';
+import { toBase64 } from '../../../base/core/binary-text.ts';
+import { Batch, deferred } from '../../../base/waiting/index.ts';
+import { markPrepared } from '../../../io/sql/prepared.ts';
+import type { PutConditions } from '../engine.ts';
+import type { KeyRange } from '../key-range.ts';
+import { sendBatch, type BatchedCall } from '../sql/send-batch.ts';
+import type { PostgresRow, PostgresSettings, PostgresValue } from './statements.ts';
+import type { StoreTables } from './tables.ts';
 
 /** The maximum number of writes per statement. Other processes wait while a statement runs. */
 const MAX_WRITES = 100;

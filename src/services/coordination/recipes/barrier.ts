@@ -1,14 +1,14 @@
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { afterEffects } from '../../../base/core/outcome.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { checkName } from '../checks.js';
-import { SessionLostError } from '../errors.js';
-import type { CoordinationStore } from '../store.js';
-import { retryCall, withLockOptions, type LockOptions } from '../waits.js';
-import { runFiniteWait } from './holders.js';
-import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { afterEffects } from '../../../base/core/outcome.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { checkName } from '../checks.ts';
+import { SessionLostError } from '../errors.ts';
+import type { CoordinationStore } from '../store.ts';
+import { retryCall, withLockOptions, type LockOptions } from '../waits.ts';
+import { runFiniteWait } from './holders.ts';
+import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.ts';
 
 const REVISION_PATTERN = /^\d{1,24}$/;
 

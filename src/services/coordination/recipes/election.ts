@@ -1,19 +1,19 @@
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { Report } from '../../../base/core/report.js';
-import { checkSignal, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
-import { DRAIN_MS } from '../../../base/waiting/work.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { createStoreReporter, WATCH_FAILED } from '../background.js';
-import { checkName } from '../checks.js';
-import { closingOf, holdersOf } from '../drain.js';
-import type { CoordinationStore, WatchOptions } from '../store.js';
-import { retryWatch, signalOf, type LockOptions } from '../waits.js';
-import { runSupervised, type Grant, type LockTicket } from './grant.js';
-import { QueueLock } from './queue-lock.js';
-import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.js';
-import { TermLoop } from './term-loop.js';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { checkSignal, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.ts';
+import { DRAIN_MS } from '../../../base/waiting/work.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { createStoreReporter, WATCH_FAILED } from '../background.ts';
+import { checkName } from '../checks.ts';
+import { closingOf, holdersOf } from '../drain.ts';
+import type { CoordinationStore, WatchOptions } from '../store.ts';
+import { retryWatch, signalOf, type LockOptions } from '../waits.ts';
+import { runSupervised, type Grant, type LockTicket } from './grant.ts';
+import { QueueLock } from './queue-lock.ts';
+import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.ts';
+import { TermLoop } from './term-loop.ts';
 
 /** The delay between two terms of `run`, in milliseconds, so that work that always throws does not spin. */
 const BETWEEN_TERMS_MS = 1000;

@@ -1,6 +1,6 @@
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkOptions } from '../../../base/core/options.js';
-import { isPromise } from '../../../base/core/callback-results.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkOptions } from '../../../base/core/options.ts';
+import { isPromise } from '../../../base/core/callback-results.ts';
 
 /** The fencing data that a request carries: a `Grant`, or its JSON form. */
 export interface Fenced {

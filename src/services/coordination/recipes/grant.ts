@@ -1,18 +1,18 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { isInstance, sharedSymbol } from '../../../base/core/copies.js';
-import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { checkHandler } from '../../../base/core/callback-results.js';
-import { asInterruption, asReasonOf, asRefusal } from '../../../base/core/interruption.js';
-import { holdProcess, linkAbort, runObserved, unlessAborted, holdProcessUntil } from '../../../base/waiting/index.js';
-import { throttleReports } from '../../../io/client/errors.js';
-import { holdersOf } from '../drain.js';
-import { SessionLostError } from '../errors.js';
-import type { Session } from '../session.js';
-import type { CoordinationStore, Guard } from '../store.js';
-import { retryCall } from '../waits.js';
-import type { Fenced } from './fence.js';
-import { heldKeysOf, type HeldKey } from './shared-session.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { isInstance, sharedSymbol } from '../../../base/core/copies.ts';
+import { ClosedError, isQuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { checkHandler } from '../../../base/core/callback-results.ts';
+import { asInterruption, asReasonOf, asRefusal } from '../../../base/core/interruption.ts';
+import { holdProcess, linkAbort, runObserved, unlessAborted, holdProcessUntil } from '../../../base/waiting/index.ts';
+import { throttleReports } from '../../../io/client/errors.ts';
+import { holdersOf } from '../drain.ts';
+import { SessionLostError } from '../errors.ts';
+import type { Session } from '../session.ts';
+import type { CoordinationStore, Guard } from '../store.ts';
+import { retryCall } from '../waits.ts';
+import type { Fenced } from './fence.ts';
+import { heldKeysOf, type HeldKey } from './shared-session.ts';
 
 /**
  * A held lock or leadership, valid until it is released or lost. `JSON.stringify` writes the fields that a `Fence`

@@ -1,9 +1,9 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import { createAsyncStorage, hasSlowAsyncStorage } from '../../../base/core/system.js';
-import { currentFrames, newFrameName, runInFrame } from '../../../base/waiting/call-frames.js';
-import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.js';
-import { CLOSE_MS } from '../../../base/waiting/work.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { createAsyncStorage, hasSlowAsyncStorage } from '../../../base/core/system.ts';
+import { currentFrames, newFrameName, runInFrame } from '../../../base/waiting/call-frames.ts';
+import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.ts';
+import { CLOSE_MS } from '../../../base/waiting/work.ts';
 
 /**
  * A closing store and a callback can wait for each other: the callback may follow a watch, or await `close`. Such a

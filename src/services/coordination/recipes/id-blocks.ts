@@ -2,18 +2,18 @@
  * Issues unique ids in blocks, by advancing a counter in the store with compare-and-set. If the counter may have lost
  * updates, as after a restore from backup, it can skip ahead so that ids do not repeat.
  */
-import { describeValue, MalformedError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
-import { unlessAborted, holdProcessUntil } from '../../../base/waiting/index.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { MIN_RESTORED_INDEX } from '../../../replication/log/restored-index.js';
-import { logOf } from '../background.js';
-import { checkName } from '../checks.js';
-import type { Entry } from '../entry.js';
-import type { CoordinationStore } from '../store.js';
-import { signalOf } from '../waits.js';
+import { describeValue, MalformedError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { unlessAborted, holdProcessUntil } from '../../../base/waiting/index.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { MIN_RESTORED_INDEX } from '../../../replication/log/restored-index.ts';
+import { logOf } from '../background.ts';
+import { checkName } from '../checks.ts';
+import type { Entry } from '../entry.ts';
+import type { CoordinationStore } from '../store.ts';
+import { signalOf } from '../waits.ts';
 
 /** Options of {@link IdBlocks}. */
 export interface IdBlocksOptions extends LogOptions {

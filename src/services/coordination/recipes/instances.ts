@@ -1,7 +1,7 @@
-import { isCopyOf } from '../../../base/core/copy-data.js';
-import type { Entry } from '../entry.js';
-import type { WatchEvent } from '../store.js';
-import { copyInstance, parseInstance, type RegisteredInstance } from './service-instance.js';
+import { isCopyOf } from '../../../base/core/copy-data.ts';
+import type { Entry } from '../entry.ts';
+import type { WatchEvent } from '../store.ts';
+import { copyInstance, parseInstance, type RegisteredInstance } from './service-instance.ts';
 
 /** The store entry of a registration. */
 type RawEntry = Pick<Entry, 'key' | 'text' | 'revision'>;

@@ -1,9 +1,9 @@
 /** JSON helpers for the values that recipes, such as settings and the registry, keep in a store. */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { encodeJson } from '../../../base/core/json-loss.js';
-import { tryParseJson } from '../../../base/core/json.js';
-import type { LogOptions } from '../../../base/core/report.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { encodeJson } from '../../../base/core/json-loss.ts';
+import { tryParseJson } from '../../../base/core/json.ts';
+import type { LogOptions } from '../../../base/core/report.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 
 /** The object that stores a value. It is named in warnings. */
 export interface JsonOwner extends LogOptions {

@@ -1,7 +1,7 @@
-import type { Cancel } from '../../../base/core/clock.js';
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { forwardLastError, onAbort, recordLastError } from '../../../base/waiting/index.js';
-import { WaitQueue, type Waiter as Call } from './wait-queue.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { forwardLastError, onAbort, recordLastError } from '../../../base/waiting/index.ts';
+import { WaitQueue, type Waiter as Call } from './wait-queue.ts';
 
 /**
  * How many read-lock calls of one process may wait in the store's queue at once. With only one at a time, read locks

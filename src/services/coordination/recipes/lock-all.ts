@@ -1,14 +1,14 @@
-import { isInstance } from '../../../base/core/copies.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { asRefusal } from '../../../base/core/interruption.js';
-import { checkList } from '../../../base/core/options.js';
-import { linkAbort, withAnySignal } from '../../../base/waiting/index.js';
-import { logOptionsOf } from '../background.js';
-import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.js';
-import { LockTicket, unlessClosing, type Grant } from './grant.js';
-import { LocalLockQueue } from './local-queue.js';
-import { lockInternals, type QueueLock } from './queue-lock.js';
-import { tryInRound } from './try-rounds.js';
+import { isInstance } from '../../../base/core/copies.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { asRefusal } from '../../../base/core/interruption.ts';
+import { checkList } from '../../../base/core/options.ts';
+import { linkAbort, withAnySignal } from '../../../base/waiting/index.ts';
+import { logOptionsOf } from '../background.ts';
+import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.ts';
+import { LockTicket, unlessClosing, type Grant } from './grant.ts';
+import { LocalLockQueue } from './local-queue.ts';
+import { lockInternals, type QueueLock } from './queue-lock.ts';
+import { tryInRound } from './try-rounds.ts';
 
 /** Several locks that are held together. */
 export class HeldLocks implements AsyncDisposable {

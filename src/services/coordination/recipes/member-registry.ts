@@ -1,15 +1,15 @@
-import type { EndpointSource } from '../../../traffic/members/member-source.js';
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { followMembership } from '../../../replication/membership/endpoints.js';
-import type { Membership } from '../../../replication/membership/membership.js';
-import type { Endpoint } from '../../../traffic/members/endpoint.js';
-import { checkName } from '../checks.js';
-import { signalOf } from '../waits.js';
-import { Instances } from './instances.js';
-import type { Registration } from './registration.js';
-import { skippingInvalid, toEndpoint } from './registry-endpoints.js';
+import type { EndpointSource } from '../../../traffic/members/member-source.ts';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { followMembership } from '../../../replication/membership/endpoints.ts';
+import type { Membership } from '../../../replication/membership/membership.ts';
+import type { Endpoint } from '../../../traffic/members/endpoint.ts';
+import { checkName } from '../checks.ts';
+import { signalOf } from '../waits.ts';
+import { Instances } from './instances.ts';
+import type { Registration } from './registration.ts';
+import { skippingInvalid, toEndpoint } from './registry-endpoints.ts';
 import {
   checkOwnInstance,
   copyInstance,
@@ -17,7 +17,7 @@ import {
   type ServiceInstance,
   type ServiceRegistration,
   type ServiceRegistry,
-} from './service-instance.js';
+} from './service-instance.ts';
 
 /** The metadata keys in use by registrations. Tracked per member, since a member may have several registries. */
 const usedKeys = /* @__PURE__ */ sharedWeakMap<Membership, Set<string>>('usedKeys');

@@ -1,9 +1,9 @@
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { checkName } from '../checks.js';
-import type { CoordinationStore } from '../store.js';
-import { signalOf } from '../waits.js';
-import { QueueLock } from './queue-lock.js';
-import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.js';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { checkName } from '../checks.ts';
+import type { CoordinationStore } from '../store.ts';
+import { signalOf } from '../waits.ts';
+import { QueueLock } from './queue-lock.ts';
+import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.ts';
 
 /** Options of a {@link Mutex}. */
 export type MutexOptions = OwnerOptions;

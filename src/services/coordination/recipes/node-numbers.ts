@@ -1,21 +1,21 @@
-import { OverloadedError } from '../../../base/core/errors.js';
-import { asRefusal } from '../../../base/core/interruption.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { asOneCall, type TrackWrite } from '../../../base/core/outcome.js';
-import { type LogOptions, type Report } from '../../../base/core/report.js';
-import { holdProcessUntil } from '../../../base/waiting/index.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { logOptionsOf, createStoreReporter, reportUnlessOutage } from '../background.js';
-import { checkName, requireFencing } from '../checks.js';
-import type { Entry } from '../entry.js';
-import type { Session } from '../session.js';
-import type { CoordinationStore } from '../store.js';
-import { retryCall, retryWhenLost, signalOf } from '../waits.js';
-import { deleteTicket, LOCK_FAILED, LockTicket, type Grant } from './grant.js';
-import { takeTicket, type QueueTicket } from './queue-ticket.js';
-import type { OwnerOptions } from './queue.js';
-import { sharedSession, uniqueName, useSession } from './shared-session.js';
+import { OverloadedError } from '../../../base/core/errors.ts';
+import { asRefusal } from '../../../base/core/interruption.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
+import { type LogOptions, type Report } from '../../../base/core/report.ts';
+import { holdProcessUntil } from '../../../base/waiting/index.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { logOptionsOf, createStoreReporter, reportUnlessOutage } from '../background.ts';
+import { checkName, requireFencing } from '../checks.ts';
+import type { Entry } from '../entry.ts';
+import type { Session } from '../session.ts';
+import type { CoordinationStore } from '../store.ts';
+import { retryCall, retryWhenLost, signalOf } from '../waits.ts';
+import { deleteTicket, LOCK_FAILED, LockTicket, type Grant } from './grant.ts';
+import { takeTicket, type QueueTicket } from './queue-ticket.ts';
+import type { OwnerOptions } from './queue.ts';
+import { sharedSession, uniqueName, useSession } from './shared-session.ts';
 
 /** Options of {@link NodeNumbers}. A number is held like a lock. */
 export interface NodeNumbersOptions extends OwnerOptions {

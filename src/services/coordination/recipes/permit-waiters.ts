@@ -1,7 +1,7 @@
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { forwardLastError, onAbort } from '../../../base/waiting/index.js';
-import type { QueueTicket } from './queue-ticket.js';
-import { WaitQueue, type Waiter } from './wait-queue.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { forwardLastError, onAbort } from '../../../base/waiting/index.ts';
+import type { QueueTicket } from './queue-ticket.ts';
+import { WaitQueue, type Waiter } from './wait-queue.ts';
 
 /** Takes permits for some of the waiters, and passes each to `grant`. */
 type TakeBatch = (waiters: PermitWaiters) => Promise<void>;

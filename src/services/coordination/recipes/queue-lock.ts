@@ -3,18 +3,18 @@
  * store, and waits until no conflicting ticket is ahead of it. A call's own ticket is the `place` of its
  * `QueuePosition`.
  */
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { warnerOf } from '../../../base/core/report.js';
-import { after } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { Entry } from '../entry.js';
-import type { CoordinationStore } from '../store.js';
-import { retryCall, signalOf, withLockOptions, lockAndRun, type LockOptions, type LockRunOptions } from '../waits.js';
-import { runSupervised, unlessClosing, type Grant } from './grant.js';
-import { readTicketRevision, type QueueTicket } from './queue-ticket.js';
-import type { TicketKind, Queue, QueuePosition } from './queue.js';
-import { heldKeysOf } from './shared-session.js';
-import { tryInRound } from './try-rounds.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { warnerOf } from '../../../base/core/report.ts';
+import { after } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { Entry } from '../entry.ts';
+import type { CoordinationStore } from '../store.ts';
+import { retryCall, signalOf, withLockOptions, lockAndRun, type LockOptions, type LockRunOptions } from '../waits.ts';
+import { runSupervised, unlessClosing, type Grant } from './grant.ts';
+import { readTicketRevision, type QueueTicket } from './queue-ticket.ts';
+import type { TicketKind, Queue, QueuePosition } from './queue.ts';
+import { heldKeysOf } from './shared-session.ts';
+import { tryInRound } from './try-rounds.ts';
 
 /** The key prefix of the readers' tickets (queue entries) in a `ReadWriteLock`. */
 export const READERS = 'readers/';

@@ -2,17 +2,17 @@
  * Creates tickets, the keys that represent waiters in a lock's queue. If a request gets no response, the key that it
  * may have created is recovered or deleted, so that it cannot block the queue.
  */
-import { isTemporary, meaningOf } from '../../../base/core/error-meaning.js';
-import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
-import { asInterruption, asRefusal } from '../../../base/core/interruption.js';
-import { backOffMs, linkAbort, sleepInBackground } from '../../../base/waiting/index.js';
-import { randomOf, reportUnlessOutage } from '../background.js';
-import type { Entry } from '../entry.js';
-import { SessionLostError } from '../errors.js';
-import type { CoordinationStore, Enqueued, Guard } from '../store.js';
-import { retryCall } from '../waits.js';
-import { deleteTicket, LockTicket, type TicketOwner } from './grant.js';
-import type { LocalLockQueue } from './local-queue.js';
+import { isTemporary, meaningOf } from '../../../base/core/error-meaning.ts';
+import { ClosedError, isQuorateError } from '../../../base/core/errors.ts';
+import { asInterruption, asRefusal } from '../../../base/core/interruption.ts';
+import { backOffMs, linkAbort, sleepInBackground } from '../../../base/waiting/index.ts';
+import { randomOf, reportUnlessOutage } from '../background.ts';
+import type { Entry } from '../entry.ts';
+import { SessionLostError } from '../errors.ts';
+import type { CoordinationStore, Enqueued, Guard } from '../store.ts';
+import { retryCall } from '../waits.ts';
+import { deleteTicket, LockTicket, type TicketOwner } from './grant.ts';
+import type { LocalLockQueue } from './local-queue.ts';
 
 /** Options of {@link takeTicket}. */
 export interface QueueTicketOptions extends TicketOwner {

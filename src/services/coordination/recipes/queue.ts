@@ -1,18 +1,18 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { asRefusal } from '../../../base/core/interruption.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { holdProcess, observeOrigin } from '../../../base/waiting/index.js';
-import { logOptionsOf, createStoreReporter } from '../background.js';
-import { requireFencing } from '../checks.js';
-import type { Entry } from '../entry.js';
-import type { Session } from '../session.js';
-import type { CoordinationStore, Guard } from '../store.js';
-import { retryWhenLost } from '../waits.js';
-import { LOCK_FAILED } from './grant.js';
-import { LocalLockQueue } from './local-queue.js';
-import { takeTicket, type QueueTicket } from './queue-ticket.js';
-import { awaitSession, sharedSession, uniqueName, useSession } from './shared-session.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { asRefusal } from '../../../base/core/interruption.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { holdProcess, observeOrigin } from '../../../base/waiting/index.ts';
+import { logOptionsOf, createStoreReporter } from '../background.ts';
+import { requireFencing } from '../checks.ts';
+import type { Entry } from '../entry.ts';
+import type { Session } from '../session.ts';
+import type { CoordinationStore, Guard } from '../store.ts';
+import { retryWhenLost } from '../waits.ts';
+import { LOCK_FAILED } from './grant.ts';
+import { LocalLockQueue } from './local-queue.ts';
+import { takeTicket, type QueueTicket } from './queue-ticket.ts';
+import { awaitSession, sharedSession, uniqueName, useSession } from './shared-session.ts';
 
 /**
  * Options of locks, elections and other primitives with a queue of waiters. `onError` or `log` receives the loss of a

@@ -1,7 +1,7 @@
-import { checkName } from '../checks.js';
-import type { CoordinationStore } from '../store.js';
-import { QueueLock, READERS } from './queue-lock.js';
-import { checkOwnerOptions, Queue, type OwnerOptions } from './queue.js';
+import { checkName } from '../checks.ts';
+import type { CoordinationStore } from '../store.ts';
+import { QueueLock, READERS } from './queue-lock.ts';
+import { checkOwnerOptions, Queue, type OwnerOptions } from './queue.ts';
 
 /**
  * The key prefix of the writers' queue entries. A reader waits only for earlier writers (its `rivals`), while a writer

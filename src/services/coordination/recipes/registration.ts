@@ -1,8 +1,8 @@
-import { PeerWaits } from '../../../traffic/members/peer-waits.js';
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { asInterruption, throwIfInterrupted } from '../../../base/core/interruption.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { LogOptions, Report } from '../../../base/core/report.js';
+import { PeerWaits } from '../../../traffic/members/peer-waits.ts';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { asInterruption, throwIfInterrupted } from '../../../base/core/interruption.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { LogOptions, Report } from '../../../base/core/report.ts';
 import {
   deferred,
   linkAbort,
@@ -12,15 +12,15 @@ import {
   unlessAborted,
   holdProcessUntil,
   withAnySignal,
-} from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { reportUnlessOutage } from '../background.js';
-import { checkValue } from '../checks.js';
-import { closingOf } from '../drain.js';
-import type { Session } from '../session.js';
-import type { CoordinationStore } from '../store.js';
-import { backgroundRetryOptions, retryWatch, retryWhenLost } from '../waits.js';
-import { checkOwnInstance, copyInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
+} from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { reportUnlessOutage } from '../background.ts';
+import { checkValue } from '../checks.ts';
+import { closingOf } from '../drain.ts';
+import type { Session } from '../session.ts';
+import type { CoordinationStore } from '../store.ts';
+import { backgroundRetryOptions, retryWatch, retryWhenLost } from '../waits.ts';
+import { checkOwnInstance, copyInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.ts';
 
 /** How long a watch that compares listings needs to read a change, after it has learned that there is one. */
 const LISTING_MS = 250;

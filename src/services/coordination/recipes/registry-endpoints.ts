@@ -1,12 +1,12 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import { Feed, onDeadline } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { Endpoint } from '../../../traffic/members/endpoint.js';
-import type { WatchEvent } from '../store.js';
-import { hasMoreInBatch } from '../watches.js';
-import { byAddress, Instances } from './instances.js';
-import type { RegisteredInstance } from './service-instance.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { Feed, onDeadline } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { Endpoint } from '../../../traffic/members/endpoint.ts';
+import type { WatchEvent } from '../store.ts';
+import { hasMoreInBatch } from '../watches.ts';
+import { byAddress, Instances } from './instances.ts';
+import type { RegisteredInstance } from './service-instance.ts';
 
 /** An instance whose registration has disappeared, but which stays listed for a grace period. */
 interface MissingInstance {

@@ -1,19 +1,19 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { checkSignal } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { EndpointSource } from '../../../traffic/members/member-source.js';
-import { logOptionsOf, createStoreReporter, WATCH_FAILED } from '../background.js';
-import { checkName } from '../checks.js';
-import type { CoordinationStore, WatchEvent } from '../store.js';
-import { signalOf } from '../waits.js';
-import { hasMoreInBatch } from '../watches.js';
-import { Instances } from './instances.js';
-import { Registration } from './registration.js';
-import { createEndpointFeed, skippingInvalid } from './registry-endpoints.js';
-import type { RegisteredInstance, ServiceInstance, ServiceRegistry } from './service-instance.js';
-import { stoppable } from './stoppable.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { checkSignal } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { EndpointSource } from '../../../traffic/members/member-source.ts';
+import { logOptionsOf, createStoreReporter, WATCH_FAILED } from '../background.ts';
+import { checkName } from '../checks.ts';
+import type { CoordinationStore, WatchEvent } from '../store.ts';
+import { signalOf } from '../waits.ts';
+import { hasMoreInBatch } from '../watches.ts';
+import { Instances } from './instances.ts';
+import { Registration } from './registration.ts';
+import { createEndpointFeed, skippingInvalid } from './registry-endpoints.ts';
+import type { RegisteredInstance, ServiceInstance, ServiceRegistry } from './service-instance.ts';
+import { stoppable } from './stoppable.ts';
 
 /**
  * Options of a {@link Registry}. `onError` or `log` receives lost registrations, failed attempts to register again and

@@ -1,8 +1,8 @@
-import { checkNumber } from '../../../base/core/options.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { checkName } from '../checks.js';
-import { SessionLostError } from '../errors.js';
-import type { CoordinationStore } from '../store.js';
+import { checkNumber } from '../../../base/core/options.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { checkName } from '../checks.ts';
+import { SessionLostError } from '../errors.ts';
+import type { CoordinationStore } from '../store.ts';
 import {
   retryCall,
   retryWhenLost,
@@ -11,14 +11,14 @@ import {
   lockAndRun,
   type LockOptions,
   type LockRunOptions,
-} from '../waits.js';
-import { runFiniteWait } from './holders.js';
-import { runSupervised, unlessClosing, type Grant } from './grant.js';
-import { PermitWaiters } from './permit-waiters.js';
-import { lockInternals, QueueLock } from './queue-lock.js';
-import type { QueueTicket } from './queue-ticket.js';
-import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.js';
-import { tryInRound } from './try-rounds.js';
+} from '../waits.ts';
+import { runFiniteWait } from './holders.ts';
+import { runSupervised, unlessClosing, type Grant } from './grant.ts';
+import { PermitWaiters } from './permit-waiters.ts';
+import { lockInternals, QueueLock } from './queue-lock.ts';
+import type { QueueTicket } from './queue-ticket.ts';
+import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.ts';
+import { tryInRound } from './try-rounds.ts';
 
 /**
  * Permits are shared tickets (queue entries), since several processes hold them at once. A call's own ticket is the

@@ -1,10 +1,10 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { Endpoint } from '../../../traffic/members/endpoint.js';
-import { parseObject } from './json.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { Endpoint } from '../../../traffic/members/endpoint.ts';
+import { parseObject } from './json.ts';
 
 /** A process that offers a service. */
 export interface ServiceInstance {

@@ -3,10 +3,10 @@
  * schema parser, may convert its input or fill in defaults, and it runs again in every reader. The form is chosen so
  * that readers get the same result from `check` as the writer did.
  */
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { isDate } from '../../../base/core/date.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { findJsonChange } from '../../../base/core/json-loss.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { isDate } from '../../../base/core/date.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { findJsonChange } from '../../../base/core/json-loss.ts';
 
 /** Simulates a reader: sends a value through JSON and `check`. Returns `undefined` if `check` throws. */
 type RoundTrip = (form: unknown) => unknown;

@@ -1,20 +1,20 @@
-import { copyData } from '../../../base/core/copy-data.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { ClosedError, InvalidOptionError, MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { isCount } from '../../../base/core/parsing.js';
-import { warnerOf, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { linkAbort, waitAtMost, holdProcessUntil } from '../../../base/waiting/index.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { logOf, createStoreReporter, WATCH_FAILED } from '../background.js';
-import { checkName } from '../checks.js';
-import type { Entry } from '../entry.js';
-import type { CoordinationStore, WatchEvent } from '../store.js';
-import { signalOf } from '../waits.js';
-import { parseObject, toJson, type JsonOwner } from './json.js';
-import { checkForStorage, isRestored } from './settings-form.js';
-import { stoppable } from './stoppable.js';
+import { copyData } from '../../../base/core/copy-data.ts';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { ClosedError, InvalidOptionError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { isCount } from '../../../base/core/parsing.ts';
+import { warnerOf, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { linkAbort, waitAtMost, holdProcessUntil } from '../../../base/waiting/index.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { logOf, createStoreReporter, WATCH_FAILED } from '../background.ts';
+import { checkName } from '../checks.ts';
+import type { Entry } from '../entry.ts';
+import type { CoordinationStore, WatchEvent } from '../store.ts';
+import { signalOf } from '../waits.ts';
+import { parseObject, toJson, type JsonOwner } from './json.ts';
+import { checkForStorage, isRestored } from './settings-form.ts';
+import { stoppable } from './stoppable.ts';
 
 /** One version of the settings. */
 export interface SettingsVersion<Value> {

@@ -1,14 +1,14 @@
 /** Lets all locks with the same TTL share one session of a store, and tracks the keys that they hold through it. */
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { checkSignal, onAbort, sleepInBackground, unlessAborted, withAnySignal } from '../../../base/waiting/index.js';
-import { outsideTrace } from '../../../io/requests/traced.js';
-import { createStoreReporter, SESSION_FAILED } from '../background.js';
-import type { Session } from '../session.js';
-import type { CoordinationStore } from '../store.js';
-import { retryCall } from '../waits.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { checkSignal, onAbort, sleepInBackground, unlessAborted, withAnySignal } from '../../../base/waiting/index.ts';
+import { outsideTrace } from '../../../io/requests/traced.ts';
+import { createStoreReporter, SESSION_FAILED } from '../background.ts';
+import type { Session } from '../session.ts';
+import type { CoordinationStore } from '../store.ts';
+import { retryCall } from '../waits.ts';
 
 /** The live or opening sessions, by store and then by TTL. */
 const sessions = /* @__PURE__ */ sharedWeakMap<CoordinationStore, Map<number, Promise<Session>>>(

@@ -1,10 +1,10 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import { isCausedByAbort } from '../../../base/core/interruption.js';
-import type { Report } from '../../../base/core/report.js';
-import { onAbort, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
-import type { LockOptions } from '../waits.js';
-import type { Grant } from './grant.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { isCausedByAbort } from '../../../base/core/interruption.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { onAbort, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.ts';
+import type { LockOptions } from '../waits.ts';
+import type { Grant } from './grant.ts';
 
 /** A leader's grant. */
 export interface Leadership extends Grant {

@@ -3,10 +3,10 @@
  * more holders the lock admits, and lets only that many calls write a ticket (a key in the lock's queue). The other
  * calls resolve with `null`, so they neither fill the queue nor overload the store.
  */
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { waitAtMost } from '../../../base/waiting/index.js';
-import type { CoordinationStore } from '../store.js';
-import { WaitQueue, type Waiter } from './wait-queue.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { waitAtMost } from '../../../base/waiting/index.ts';
+import type { CoordinationStore } from '../store.ts';
+import { WaitQueue, type Waiter } from './wait-queue.ts';
 
 /** How long a round may delay the next, in milliseconds, so that a hung request does not block later calls. */
 const MAX_ROUND_MS = 100;

@@ -1,7 +1,7 @@
-import { LinkedMap } from '../../../base/collections/linked-map.js';
-import type { Cancel } from '../../../base/core/clock.js';
-import { OverloadedError } from '../../../base/core/errors.js';
-import { onAbort, recordLastError } from '../../../base/waiting/index.js';
+import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { OverloadedError } from '../../../base/core/errors.ts';
+import { onAbort, recordLastError } from '../../../base/waiting/index.ts';
 
 /** How many calls of a process may wait for one lock. */
 export const MAX_WAITERS = 100_000;

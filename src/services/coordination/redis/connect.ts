@@ -1,12 +1,12 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warn } from '../../../base/core/report.js';
-import { checkServerOptions } from '../../../io/client/settings.js';
-import { ACCESS_KEYS, parseRedisAddress, withHashTag, type RedisAccess } from '../../../io/redis/address.js';
-import { loadRedis } from '../../../io/redis/connection.js';
-import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
-import type { CoordinationStore } from '../store.js';
-import { RedisEngine } from './engine.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { warn } from '../../../base/core/report.ts';
+import { checkServerOptions } from '../../../io/client/settings.ts';
+import { ACCESS_KEYS, parseRedisAddress, withHashTag, type RedisAccess } from '../../../io/redis/address.ts';
+import { loadRedis } from '../../../io/redis/connection.ts';
+import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.ts';
+import type { CoordinationStore } from '../store.ts';
+import { RedisEngine } from './engine.ts';
 
 /** Options of {@link connectRedis}. */
 export interface RedisOptions extends RedisAccess, ServerStoreOptions {

@@ -1,18 +1,18 @@
-import { compactBytes } from '../../../base/core/bytes.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { EngineCalls } from '../../../io/client/engine-calls.js';
-import type { ServerSettings } from '../../../io/client/settings.js';
-import type { RedisAddress } from '../../../io/redis/address.js';
-import type { RedisClient } from '../../../io/redis/connection.js';
-import { RedisConnections } from '../../../io/redis/connections.js';
-import { newIdentity } from '../../../io/driver/group.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
-import { decoder, StoredEntry, type Entry } from '../entry.js';
-import { requireWritten } from '../errors.js';
-import { RevisionPoller } from '../revision-poller.js';
-import { RollbackDetector, WRITES_LOST } from '../rollback-detector.js';
-import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
-import { KEYS, SCRIPT, SCRIPT_IGNORING_MAXMEMORY } from './script.js';
+import { compactBytes } from '../../../base/core/bytes.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { EngineCalls } from '../../../io/client/engine-calls.ts';
+import type { ServerSettings } from '../../../io/client/settings.ts';
+import type { RedisAddress } from '../../../io/redis/address.ts';
+import type { RedisClient } from '../../../io/redis/connection.ts';
+import { RedisConnections } from '../../../io/redis/connections.ts';
+import { newIdentity } from '../../../io/driver/group.ts';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
+import { decoder, StoredEntry, type Entry } from '../entry.ts';
+import { requireWritten } from '../errors.ts';
+import { RevisionPoller } from '../revision-poller.ts';
+import { RollbackDetector, WRITES_LOST } from '../rollback-detector.ts';
+import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.ts';
+import { KEYS, SCRIPT, SCRIPT_IGNORING_MAXMEMORY } from './script.ts';
 
 /** The reply of a script operation. */
 type RedisReply = readonly (Uint8Array | null)[];

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { explainNotHttp } from './fetch.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { explainNotHttp } from './fetch.ts';
 
 /** How long a server must have owed a response before an aborted request counts against it, in milliseconds. */
 const PATIENCE_MS = 250;

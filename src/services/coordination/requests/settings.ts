@@ -1,12 +1,12 @@
 /** Validates the options that the HTTP-based stores (etcd and Consul) share. */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkList } from '../../../base/core/options.js';
-import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.js';
-import type { EngineTls } from '../../../io/client/tls.js';
-import { withoutPassword } from '../../../io/client/url.js';
-import type { ServerStoreOptions } from '../server.js';
-import { checkFetch, type Fetch } from './fetch.js';
-import { createTlsFetch, type Requester } from './tls-fetch.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkList } from '../../../base/core/options.ts';
+import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.ts';
+import type { EngineTls } from '../../../io/client/tls.ts';
+import { withoutPassword } from '../../../io/client/url.ts';
+import type { ServerStoreOptions } from '../server.ts';
+import { checkFetch, type Fetch } from './fetch.ts';
+import { createTlsFetch, type Requester } from './tls-fetch.ts';
 
 interface HttpOptions extends ServerStoreOptions {
   readonly endpoints?: string | readonly string[];

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http';
 import type * as Https from 'node:https';
 import type * as Tls from 'node:tls';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { HttpsClient } from '../../../io/client/https.js';
-import type { EngineTls } from '../../../io/client/tls.js';
-import type { Fetch } from './fetch.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { HttpsClient } from '../../../io/client/https.ts';
+import type { EngineTls } from '../../../io/client/tls.ts';
+import type { Fetch } from './fetch.ts';
 
 /** A `fetch` function, and a function that closes its keep-alive connections. */
 export interface Requester {

@@ -1,20 +1,20 @@
-import { toBase64 } from '../../../base/core/binary-text.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { isError } from '../../../base/core/reason.js';
-import type { Report } from '../../../base/core/report.js';
-import { Batch, deferred } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../../../io/client/engine-calls.js';
-import { TableAccess, type Connections } from '../../../io/sql/table-access.js';
-import { sql } from '../../../io/sql/template.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
-import type { Entry } from '../entry.js';
-import { rangeOf, type KeyRange } from '../key-range.js';
-import { RevisionPoller } from '../revision-poller.js';
-import { RollbackDetector, WRITES_LOST } from '../rollback-detector.js';
-import { DEFAULT_CAPS, type Listing } from '../store.js';
-import { storeSchemaOf, StoreTables, type RangeQuery } from './tables.js';
-import { sendBatch, type BatchedCall } from './send-batch.js';
-import { applyWrites, NothingWrittenError, type SqlWrite, type SqlWriteResult } from './writes.js';
+import { toBase64 } from '../../../base/core/binary-text.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isError } from '../../../base/core/reason.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { Batch, deferred } from '../../../base/waiting/index.ts';
+import { EngineCalls } from '../../../io/client/engine-calls.ts';
+import { TableAccess, type Connections } from '../../../io/sql/table-access.ts';
+import { sql } from '../../../io/sql/template.ts';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
+import type { Entry } from '../entry.ts';
+import { rangeOf, type KeyRange } from '../key-range.ts';
+import { RevisionPoller } from '../revision-poller.ts';
+import { RollbackDetector, WRITES_LOST } from '../rollback-detector.ts';
+import { DEFAULT_CAPS, type Listing } from '../store.ts';
+import { storeSchemaOf, StoreTables, type RangeQuery } from './tables.ts';
+import { sendBatch, type BatchedCall } from './send-batch.ts';
+import { applyWrites, NothingWrittenError, type SqlWrite, type SqlWriteResult } from './writes.ts';
 
 /** How many reads share a statement. */
 const MAX_READS = 32;

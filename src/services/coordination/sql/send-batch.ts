@@ -1,8 +1,8 @@
-import type { Cancel } from '../../../base/core/clock.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { onAbort, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
-import { markAsMaintenance, isMaintenance } from '../../../io/client/engine-calls.js';
-import { isPermanent } from '../../../io/sql/errors.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { onAbort, unlessAborted, type Deferred } from '../../../base/waiting/index.ts';
+import { markAsMaintenance, isMaintenance } from '../../../io/client/engine-calls.ts';
+import { isPermanent } from '../../../io/sql/errors.ts';
 
 /** A call that is waiting to be batched. */
 export interface BatchedCall<Result> {

@@ -1,15 +1,15 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { reporter } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import type { Connections } from '../../../io/sql/table-access.js';
-import type { Database } from '../../../io/sql/database.js';
-import { checkDatabase, checkTable } from '../../../io/sql/table.js';
-import type { StoreOptions } from '../background.js';
-import { createStore, STORE_KEYS } from '../create-store.js';
-import { createAndWarnOfOtherStore, type StoreTarget } from '../other-store.js';
-import type { CoordinationStore } from '../store.js';
-import { SqlStoreEngine } from './engine.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { reporter } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import type { Connections } from '../../../io/sql/table-access.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { checkDatabase, checkTable } from '../../../io/sql/table.ts';
+import type { StoreOptions } from '../background.ts';
+import { createStore, STORE_KEYS } from '../create-store.ts';
+import { createAndWarnOfOtherStore, type StoreTarget } from '../other-store.ts';
+import type { CoordinationStore } from '../store.ts';
+import { SqlStoreEngine } from './engine.ts';
 
 /** Options of {@link sqlStore}. */
 export interface SqlStoreOptions extends StoreOptions {

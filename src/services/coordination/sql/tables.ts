@@ -1,13 +1,13 @@
-import { fromBase64 } from '../../../base/core/binary-text.js';
-import { compareKeys } from '../../../base/hashing/sharding/partition.js';
-import type { SqlDialect } from '../../../io/sql/database.js';
-import { createTableSql, exactTextTypes } from '../../../io/sql/schema.js';
-import { NOTHING, SqlSession } from '../../../io/sql/session.js';
-import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
-import { joinSql, raw, sql, textOf } from '../../../io/sql/template.js';
-import { StoredEntry } from '../entry.js';
-import type { KeyRange } from '../key-range.js';
-import { DEFAULT_CAPS, type Listing } from '../store.js';
+import { fromBase64 } from '../../../base/core/binary-text.ts';
+import { compareKeys } from '../../../base/hashing/sharding/partition.ts';
+import type { SqlDialect } from '../../../io/sql/database.ts';
+import { createTableSql, exactTextTypes } from '../../../io/sql/schema.ts';
+import { NOTHING, SqlSession } from '../../../io/sql/session.ts';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
+import { joinSql, raw, sql, textOf } from '../../../io/sql/template.ts';
+import { StoredEntry } from '../entry.ts';
+import type { KeyRange } from '../key-range.ts';
+import { DEFAULT_CAPS, type Listing } from '../store.ts';
 
 /**
  * Returns the statements that create the tables of a store. The entries table is created last, and is tuned for

@@ -1,8 +1,8 @@
-import type { Columns } from '../../../io/sql/session.js';
-import { raw } from '../../../io/sql/template.js';
-import type { PutConditions } from '../engine.js';
-import { conflictError, notHeldError, SessionLostError } from '../errors.js';
-import type { StoreTables } from './tables.js';
+import type { Columns } from '../../../io/sql/session.ts';
+import { raw } from '../../../io/sql/template.ts';
+import type { PutConditions } from '../engine.ts';
+import { conflictError, notHeldError, SessionLostError } from '../errors.ts';
+import type { StoreTables } from './tables.ts';
 
 /** A put, or a delete if `base64` is `null`. */
 export interface SqlWrite {

@@ -1,12 +1,12 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkServerOptions } from '../../../io/client/settings.js';
-import { checkUser } from '../checks.js';
-import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
-import type { CoordinationStore } from '../store.js';
-import { ZooKeeperEngine } from './engine.js';
-import { loadZooKeeper } from './load.js';
-import { ZnodePaths } from './paths.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkServerOptions } from '../../../io/client/settings.ts';
+import { checkUser } from '../checks.ts';
+import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.ts';
+import type { CoordinationStore } from '../store.ts';
+import { ZooKeeperEngine } from './engine.ts';
+import { loadZooKeeper } from './load.ts';
+import { ZnodePaths } from './paths.ts';
 
 /** Options of {@link connectZooKeeper}. */
 export interface ZooKeeperOptions extends ServerStoreOptions {

@@ -1,14 +1,14 @@
 /** Wraps a client of the `node-zookeeper-client` package in a promise API with abort signals. */
 import { Buffer } from 'node:buffer';
 import { once } from 'node:events';
-import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { onAbort, withAnySignal } from '../../../base/waiting/index.js';
-import type { EngineTls } from '../../../io/client/tls.js';
-import type { EngineCredentials } from '../checks.js';
-import { adaptDriver } from './driver.js';
-import { AUTH_FAILED, errorFromCode, SESSION_EXPIRED, STATE_MISMATCH_CODES, wrongServerError } from './errors.js';
-import type { Client, Done, ZooKeeperPackage } from './load.js';
+import { ClosedError, isQuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { onAbort, withAnySignal } from '../../../base/waiting/index.ts';
+import type { EngineTls } from '../../../io/client/tls.ts';
+import type { EngineCredentials } from '../checks.ts';
+import { adaptDriver } from './driver.ts';
+import { AUTH_FAILED, errorFromCode, SESSION_EXPIRED, STATE_MISMATCH_CODES, wrongServerError } from './errors.ts';
+import type { Client, Done, ZooKeeperPackage } from './load.ts';
 
 /** Options of {@link Connection}. */
 export interface ConnectionOptions {

@@ -2,12 +2,12 @@
 import { Buffer } from 'node:buffer';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { Report } from '../../../base/core/report.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import type { EngineTls } from '../../../io/client/tls.js';
-import { CONNECTION_LOSS } from './errors.js';
-import type { Address, ConnectionManager, Failure } from './load.js';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import type { EngineTls } from '../../../io/client/tls.ts';
+import { CONNECTION_LOSS } from './errors.ts';
+import type { Address, ConnectionManager, Failure } from './load.ts';
 
 /** Options of the adapter for the ZooKeeper client package. */
 export interface DriverOptions {

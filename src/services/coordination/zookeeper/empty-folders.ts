@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
-import type { Stat } from './load.js';
-import type { ZnodeRequests } from './nodes.js';
+import type { Stat } from './load.ts';
+import type { ZnodeRequests } from './nodes.ts';
 
 /*
  * Decides when an empty folder (the parent znode of keys) may be removed. Conditional writes check the folder's version

@@ -3,25 +3,25 @@
  * session has its own connection, and its keys are ephemeral znodes; all other calls share one connection.
  */
 import { Buffer } from 'node:buffer';
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, TimeoutError, type QuorateError } from '../../../base/core/errors.js';
-import { WakeablePause } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../../../io/client/engine-calls.js';
-import type { ServerSettings } from '../../../io/client/settings.js';
-import { reportUnlessOutage } from '../background.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
-import type { Entry } from '../entry.js';
-import { conflictError, notHeldError, SessionLostError } from '../errors.js';
-import { RollbackDetector } from '../rollback-detector.js';
-import { DEFAULT_CAPS, type Listing, type StoreCapabilities } from '../store.js';
-import { Connection, type ConnectionOptions } from './connection.js';
-import { isDisposable } from './empty-folders.js';
-import { listEntries, readEntry, type ZnodeReader } from './listing.js';
-import type { AccessList, Stat, Transaction, Watcher } from './load.js';
-import { ANY_VERSION, EMPTY, ZnodeRequests, revisionOf } from './nodes.js';
-import { splitKey, type ZnodePaths } from './paths.js';
-import { Predecessors } from './predecessors.js';
-import { Renewals } from './renewals.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError, TimeoutError, type QuorateError } from '../../../base/core/errors.ts';
+import { WakeablePause } from '../../../base/waiting/index.ts';
+import { EngineCalls } from '../../../io/client/engine-calls.ts';
+import type { ServerSettings } from '../../../io/client/settings.ts';
+import { reportUnlessOutage } from '../background.ts';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
+import type { Entry } from '../entry.ts';
+import { conflictError, notHeldError, SessionLostError } from '../errors.ts';
+import { RollbackDetector } from '../rollback-detector.ts';
+import { DEFAULT_CAPS, type Listing, type StoreCapabilities } from '../store.ts';
+import { Connection, type ConnectionOptions } from './connection.ts';
+import { isDisposable } from './empty-folders.ts';
+import { listEntries, readEntry, type ZnodeReader } from './listing.ts';
+import type { AccessList, Stat, Transaction, Watcher } from './load.ts';
+import { ANY_VERSION, EMPTY, ZnodeRequests, revisionOf } from './nodes.ts';
+import { splitKey, type ZnodePaths } from './paths.ts';
+import { Predecessors } from './predecessors.ts';
+import { Renewals } from './renewals.ts';
 
 /** Options of {@link ZooKeeperEngine}. */
 export interface ZooKeeperEngineOptions

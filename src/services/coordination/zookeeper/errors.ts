@@ -1,6 +1,6 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import { SessionLostError } from '../errors.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import { SessionLostError } from '../errors.ts';
 
 /** The ZooKeeper codes that mean that the znodes were not in the expected state. */
 export const STATE_MISMATCH_CODES: readonly unknown[] = [-101, -103, -110, -111]; // no node, bad version, node exists, not empty

@@ -1,10 +1,10 @@
 /** Reads and lists a store's keys in the ZooKeeper tree, where each `/` of a key starts a nested folder znode. */
-import { StoredEntry, type Entry } from '../entry.js';
-import type { Listing } from '../store.js';
-import { cleanUpFolder } from './empty-folders.js';
-import type { Stat, Watcher } from './load.js';
-import { EMPTY, revisionOf, type ZnodeRequests } from './nodes.js';
-import { parseZnodeName, splitKey, type ZnodePaths } from './paths.js';
+import { StoredEntry, type Entry } from '../entry.ts';
+import type { Listing } from '../store.ts';
+import { cleanUpFolder } from './empty-folders.ts';
+import type { Stat, Watcher } from './load.ts';
+import { EMPTY, revisionOf, type ZnodeRequests } from './nodes.ts';
+import { parseZnodeName, splitKey, type ZnodePaths } from './paths.ts';
 
 /** The context for reading keys. */
 export interface ZnodeReader {

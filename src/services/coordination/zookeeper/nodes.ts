@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
-import type { Connection } from './connection.js';
-import type { AccessList, Stat, Transaction, Watcher } from './load.js';
+import type { Connection } from './connection.ts';
+import type { AccessList, Stat, Transaction, Watcher } from './load.ts';
 
 /** The data of nodes that hold no value. */
 export const EMPTY = Buffer.alloc(0);

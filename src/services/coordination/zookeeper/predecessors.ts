@@ -1,8 +1,8 @@
-import { evictOldest } from '../../../base/collections/evict.js';
-import type { Entry } from '../entry.js';
-import { listEntries, type ZnodeReader } from './listing.js';
-import type { Stat } from './load.js';
-import { revisionOf } from './nodes.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import type { Entry } from '../entry.ts';
+import { listEntries, type ZnodeReader } from './listing.ts';
+import type { Stat } from './load.ts';
+import { revisionOf } from './nodes.ts';
 
 /**
  * The maximum number of queue entries whose preceding keys are cached. After an eviction, the next search for that

@@ -1,7 +1,7 @@
-import { pickOptions } from '../../../base/core/options.js';
-import type { ReportOptions } from '../../../base/core/report.js';
-import { stopOnSignals } from '../../../base/waiting/shutdown.js';
-import type { Part } from '../link.js';
+import { pickOptions } from '../../../base/core/options.ts';
+import type { ReportOptions } from '../../../base/core/report.ts';
+import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
+import type { Part } from '../link.ts';
 
 /**
  * How long other shutdown hooks wait for this close, in milliseconds. Workers and consumers drain for 8 s by default.

@@ -3,9 +3,9 @@
  * identified by an internal `number`. A row's `at` is its lease expiry while the job runs, and the time it becomes
  * ready while it waits.
  */
-import { KEY_FULL_DELAY_MS } from '../engine-parts.js';
-import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type JobLimits, type JobRate, type JobStalls } from '../engine.js';
-import { bytesOf, priorityHeads, longestBlocked, toWireJob, type WireJob } from './read.js';
+import { KEY_FULL_DELAY_MS } from '../engine-parts.ts';
+import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type JobLimits, type JobRate, type JobStalls } from '../engine.ts';
+import { bytesOf, priorityHeads, longestBlocked, toWireJob, type WireJob } from './read.ts';
 import {
   sortableInt,
   firstRow,
@@ -16,8 +16,8 @@ import {
   prefixRange,
   type ReadableState,
   type Row,
-} from './rows.js';
-import type { JobWriter } from './write.js';
+} from './rows.ts';
+import type { JobWriter } from './write.ts';
 
 /**
  * The grace period for renewing a lease that expired while the cluster had no leader. It exceeds the workers' retry

@@ -2,23 +2,23 @@
  * The job engine of an embedded cluster. It turns each engine call into a command or query of the replicated job state,
  * and avoids log writes where it can.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { systemRandom } from '../../../base/core/system.js';
-import { backOffMs, sleepInBackground, soon } from '../../../base/waiting/index.js';
-import { outsideTrace } from '../../../io/requests/traced.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { isSessionFailure, isTooLarge } from '../../../replication/sessions/retrying-call.js';
-import type { WithPayloadLimit } from '../../../replication/state/client.js';
-import type { Calls } from '../../../replication/state/define.js';
-import { BACK_OFF } from '../../engine-client/link.js';
-import type * as Engine from '../engine.js';
-import type { EngineResult, Page } from '../engine-parts.js';
-import { fromWireJob, type SweepRule } from './read.js';
-import type { Topic } from './rows.js';
-import type { ClaimResult, JobsState } from './state.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { systemRandom } from '../../../base/core/system.ts';
+import { backOffMs, sleepInBackground, soon } from '../../../base/waiting/index.ts';
+import { outsideTrace } from '../../../io/requests/traced.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { isSessionFailure, isTooLarge } from '../../../replication/sessions/retrying-call.ts';
+import type { WithPayloadLimit } from '../../../replication/state/client.ts';
+import type { Calls } from '../../../replication/state/define.ts';
+import { BACK_OFF } from '../../engine-client/link.ts';
+import type * as Engine from '../engine.ts';
+import type { EngineResult, Page } from '../engine-parts.ts';
+import { fromWireJob, type SweepRule } from './read.ts';
+import type { Topic } from './rows.ts';
+import type { ClaimResult, JobsState } from './state.ts';
 
 /**
  * How the engine reaches the replicated state: as a member, as a client, or in memory. The state's `news` query returns

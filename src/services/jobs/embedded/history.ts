@@ -1,5 +1,5 @@
-import { CANCELLED_OUTCOME, MAX_BATCH } from '../engine.js';
-import { indexKey, rowAt, prefixRange, type History, type ReadableState, type Row, type QueueStats } from './rows.js';
+import { CANCELLED_OUTCOME, MAX_BATCH } from '../engine.ts';
+import { indexKey, rowAt, prefixRange, type History, type ReadableState, type Row, type QueueStats } from './rows.ts';
 
 /**
  * Returns a copy of a queue's `history`: the counters for the size of its finished jobs, which the memory quota uses.

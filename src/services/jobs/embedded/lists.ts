@@ -1,6 +1,6 @@
 /** Paginated job listings for the embedded engine. Its indexes refer to each job by an internal `number`. */
-import { MAX_RESPONSE_BYTES, type JobPage, type JobState } from '../engine.js';
-import { bytesOf, priorityHeads, toWireJob, type WireJob } from './read.js';
+import { MAX_RESPONSE_BYTES, type JobPage, type JobState } from '../engine.ts';
+import { bytesOf, priorityHeads, toWireJob, type WireJob } from './read.ts';
 import {
   sortableInt,
   sortablePriority,
@@ -10,7 +10,7 @@ import {
   statsOf,
   prefixRange,
   type ReadableState,
-} from './rows.js';
+} from './rows.ts';
 
 type Cursor = string | null;
 

@@ -1,16 +1,16 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import { deferred, unlessAborted } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { unwrapResult } from '../../../replication/state/call-result.js';
-import type { Calls } from '../../../replication/state/define.js';
-import { Store } from '../../../replication/state/store.js';
-import { Jobs } from '../jobs.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import type { JobsOptions } from '../link.js';
-import { EmbeddedEngine, type JobsAccess } from './engine.js';
-import { jobsState, type JobsLimits, type JobsState } from './state.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { deferred, unlessAborted } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { unwrapResult } from '../../../replication/state/call-result.ts';
+import type { Calls } from '../../../replication/state/define.ts';
+import { Store } from '../../../replication/state/store.ts';
+import { Jobs } from '../jobs.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import type { JobsOptions } from '../link.ts';
+import { EmbeddedEngine, type JobsAccess } from './engine.ts';
+import { jobsState, type JobsLimits, type JobsState } from './state.ts';
 
 /**
  * Creates in-memory queues for tests: the embedded engine without files and sockets. With a `VirtualClock` as `clock`,

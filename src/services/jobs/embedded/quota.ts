@@ -2,12 +2,12 @@
  * Enforces the memory quota of the embedded job engine by evicting done and cancelled jobs. Cancelled jobs share the
  * `dead` list with failed jobs, and may be evicted only if the queue's `keepsDead` is `false`.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import type { Usage } from '../../../replication/state/capacity.js';
-import { fitsReserve, isSmallTenant } from '../../engine-client/reserve.js';
-import { MAX_CALL_BYTES, type Claim, type Settlement } from '../engine.js';
-import type { Outcome } from '../values.js';
-import { historyOf, isCancelled, oldestCancelled } from './history.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { Usage } from '../../../replication/state/capacity.ts';
+import { fitsReserve, isSmallTenant } from '../../engine-client/reserve.ts';
+import { MAX_CALL_BYTES, type Claim, type Settlement } from '../engine.ts';
+import type { Outcome } from '../values.ts';
+import { historyOf, isCancelled, oldestCancelled } from './history.ts';
 import {
   sortableInt,
   firstRow,
@@ -17,8 +17,8 @@ import {
   type ReadableState,
   type Row,
   type QueueStats,
-} from './rows.js';
-import { ENTRY_BYTES, jobBytes, type JobWriter } from './write.js';
+} from './rows.ts';
+import { ENTRY_BYTES, jobBytes, type JobWriter } from './write.ts';
 
 /** A result up to this length is stored even when the quota is full. */
 const SMALL_RESULT_LENGTH = 1024;

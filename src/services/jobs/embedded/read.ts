@@ -2,8 +2,8 @@
  * Read-only helpers for the queries of the embedded job engine. Jobs are identified by an internal `number`. A row's
  * `at` is the time the job becomes ready while it waits, and its finish time afterwards.
  */
-import { byteLength } from '../../../base/core/utf8.js';
-import { cancelMarkOf } from '../engine-parts.js';
+import { byteLength } from '../../../base/core/utf8.ts';
+import { cancelMarkOf } from '../engine-parts.ts';
 import {
   MAX_RESPONSE_BYTES,
   MAX_BATCH,
@@ -11,7 +11,7 @@ import {
   type JobCounts,
   type JobStalls,
   type StoredJob,
-} from '../engine.js';
+} from '../engine.ts';
 import {
   sortableInt,
   firstRow,
@@ -24,7 +24,7 @@ import {
   prefixRange,
   type ReadableState,
   type Row,
-} from './rows.js';
+} from './rows.ts';
 
 type NullableString = string | null;
 

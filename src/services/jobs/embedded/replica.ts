@@ -1,21 +1,21 @@
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
 import {
   CLIENT_KEYS,
   openClient,
   type ClientOptions,
   type StateClient,
   type WithPayloadLimit,
-} from '../../../replication/state/client.js';
-import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
-import { openReplica, REPLICA_KEYS, type Replica, type ReplicaOptions } from '../../../replication/state/replica.js';
-import type { WithoutState } from '../../coordination/embedded/replica.js';
-import { Jobs } from '../jobs.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import { createOperatorView } from '../../engine-client/member.js';
-import type { JobsOptions } from '../link.js';
-import { EmbeddedEngine } from './engine.js';
-import { jobsState, type JobsLimits, type JobsState } from './state.js';
+} from '../../../replication/state/client.ts';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
+import { openReplica, REPLICA_KEYS, type Replica, type ReplicaOptions } from '../../../replication/state/replica.ts';
+import type { WithoutState } from '../../coordination/embedded/replica.ts';
+import { Jobs } from '../jobs.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import { createOperatorView } from '../../engine-client/member.ts';
+import type { JobsOptions } from '../link.ts';
+import { EmbeddedEngine } from './engine.ts';
+import { jobsState, type JobsLimits, type JobsState } from './state.ts';
 
 /** The queues have their own replication group, so that another state can share the transport and journal. */
 export const GROUP = 'jobs';

@@ -1,9 +1,9 @@
-import { counter } from '../../../replication/state/collections/counter.js';
-import type { Range } from '../../../replication/state/collections/keys.js';
-import { map } from '../../../replication/state/collections/map.js';
-import { orderedMap, type OrderedMapReader } from '../../../replication/state/collections/ordered-map.js';
-import type { CommandState, QueryState } from '../../../replication/state/define.js';
-import type { ChildOutcome, Claim, JobState } from '../engine.js';
+import { counter } from '../../../replication/state/collections/counter.ts';
+import type { Range } from '../../../replication/state/collections/keys.ts';
+import { map } from '../../../replication/state/collections/map.ts';
+import { orderedMap, type OrderedMapReader } from '../../../replication/state/collections/ordered-map.ts';
+import type { CommandState, QueryState } from '../../../replication/state/define.ts';
+import type { ChildOutcome, Claim, JobState } from '../engine.ts';
 
 /*
  * The replicated collections in which the embedded engine stores and indexes jobs. Each job has a unique number that is

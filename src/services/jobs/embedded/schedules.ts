@@ -2,10 +2,10 @@
  * Stores and queries schedules in the embedded job engine. A schedule's `text` is its serialized definition, which the
  * engine does not interpret.
  */
-import { MAX_RESPONSE_BYTES, type ScheduleChange, type StoredSchedule } from '../engine.js';
-import { bytesOf } from './read.js';
-import { sortableInt, indexKey, statsOf, prefixRange, type ReadableState } from './rows.js';
-import { ENTRY_BYTES, type JobWriter } from './write.js';
+import { MAX_RESPONSE_BYTES, type ScheduleChange, type StoredSchedule } from '../engine.ts';
+import { bytesOf } from './read.ts';
+import { sortableInt, indexKey, statsOf, prefixRange, type ReadableState } from './rows.ts';
+import { ENTRY_BYTES, type JobWriter } from './write.ts';
 
 /** A list of schedules, with the engine's current time. */
 export interface Schedules {

@@ -2,10 +2,10 @@
  * The commands and queries of the embedded job engine's replicated state. A worker leases jobs with `claim`, reports on
  * them with `settle`, or does both at once with `exchange`.
  */
-import { checkNumber } from '../../../base/core/options.js';
-import { defineBuiltInState } from '../../../replication/state/define.js';
-import { isExemptFromDedup } from '../engine-parts.js';
-import { MAX_BATCH } from '../engine.js';
+import { checkNumber } from '../../../base/core/options.ts';
+import { defineBuiltInState } from '../../../replication/state/define.ts';
+import { isExemptFromDedup } from '../engine-parts.ts';
+import { MAX_BATCH } from '../engine.ts';
 import type {
   CancelMode,
   Claim,
@@ -15,12 +15,12 @@ import type {
   ScheduleChange,
   Settlement,
   UpsertedJob,
-} from '../engine.js';
-import { claimJobs, nextInMs, readStalls, type ClaimScope } from './claim.js';
-import { isCancelled } from './history.js';
-import { pageOf, pageOfDelayed, pageOfKey } from './lists.js';
-import { bytesOf, countsOf, outcomesOf, expiredJobs, toWireJob, type WireJob, type SweepRule } from './read.js';
-import { changesRetention, dropOversizedResult, enforceQuota, usageOf } from './quota.js';
+} from '../engine.ts';
+import { claimJobs, nextInMs, readStalls, type ClaimScope } from './claim.ts';
+import { isCancelled } from './history.ts';
+import { pageOf, pageOfDelayed, pageOfKey } from './lists.ts';
+import { bytesOf, countsOf, outcomesOf, expiredJobs, toWireJob, type WireJob, type SweepRule } from './read.ts';
+import { changesRetention, dropOversizedResult, enforceQuota, usageOf } from './quota.ts';
 import {
   collections,
   firstRow,
@@ -33,9 +33,9 @@ import {
   type Row,
   type Topic,
   type WritableState,
-} from './rows.js';
-import { dueSchedules, listSchedules, schedulesOf, setSchedule } from './schedules.js';
-import { JobWriter } from './write.js';
+} from './rows.ts';
+import { dueSchedules, listSchedules, schedulesOf, setSchedule } from './schedules.ts';
+import { JobWriter } from './write.ts';
 
 /** The size limit of an embedded job engine. */
 export interface JobsLimits {

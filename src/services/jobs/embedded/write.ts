@@ -2,11 +2,11 @@
  * The state transitions of jobs in the embedded engine. A row's `at` is the time that it is indexed by: when the job
  * can start, when its lease expires, or when it finished. It is `null` while the job waits for its key or its children.
  */
-import { MIN_RESTORED_INDEX } from '../../../replication/log/restored-index.js';
-import { dueAtOf, cancelMarkOf, CANCEL_MARKS } from '../engine-parts.js';
-import { CANCELLED_OUTCOME, MAX_BATCH, queueFull } from '../engine.js';
-import type { CancelMode, ChildOutcome, NewJob, Settlement } from '../engine.js';
-import { historyOf, isCancelled, oldestCancelled } from './history.js';
+import { MIN_RESTORED_INDEX } from '../../../replication/log/restored-index.ts';
+import { dueAtOf, cancelMarkOf, CANCEL_MARKS } from '../engine-parts.ts';
+import { CANCELLED_OUTCOME, MAX_BATCH, queueFull } from '../engine.ts';
+import type { CancelMode, ChildOutcome, NewJob, Settlement } from '../engine.ts';
+import { historyOf, isCancelled, oldestCancelled } from './history.ts';
 import {
   sortableInt,
   firstRow,
@@ -23,7 +23,7 @@ import {
   type QueueStats,
   type Topic,
   type WritableState,
-} from './rows.js';
+} from './rows.ts';
 
 /** The approximate memory overhead of a job, a schedule or a token bucket, excluding its strings. */
 export const ENTRY_BYTES = 300;

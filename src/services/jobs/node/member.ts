@@ -1,21 +1,21 @@
-import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
-import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
-import type { BackupCall } from '../../../replication/state/node/backup.js';
-import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
+import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.ts';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
+import type { BackupCall } from '../../../replication/state/node/backup.ts';
+import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.ts';
 import {
   MEMBER_KEYS,
   openMember,
   pickMemberOptions,
   type MemberOptions,
-} from '../../../replication/state/node/member.js';
-import type { InStatefulSet } from '../../../replication/state/node/stateful-set.js';
-import type { WithoutState } from '../../coordination/embedded/replica.js';
-import { defaultMaxBytes } from '../../coordination/node/heap.js';
-import { clientJobs, GROUP, openMemberJobs, type ClientJobs, type MemberJobs } from '../embedded/replica.js';
-import { jobsState, type JobsLimits } from '../embedded/state.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import { closeOnSignals } from '../../engine-client/node/close-on-signals.js';
-import type { JobsOptions } from '../link.js';
+} from '../../../replication/state/node/member.ts';
+import type { InStatefulSet } from '../../../replication/state/node/stateful-set.ts';
+import type { WithoutState } from '../../coordination/embedded/replica.ts';
+import { defaultMaxBytes } from '../../coordination/node/heap.ts';
+import { clientJobs, GROUP, openMemberJobs, type ClientJobs, type MemberJobs } from '../embedded/replica.ts';
+import { jobsState, type JobsLimits } from '../embedded/state.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import { closeOnSignals } from '../../engine-client/node/close-on-signals.ts';
+import type { JobsOptions } from '../link.ts';
 
 /** Options of {@link openJobs}: the options of `Jobs`, and those of `openMember` except `state`. */
 export type OpenJobsOptions = WithoutState<MemberOptions> & JobsOptions & JobsLimits;

@@ -1,13 +1,13 @@
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { warn } from '../../../base/core/report.js';
-import type { EngineTlsOptions } from '../../../io/client/tls.js';
-import type { RedisAccess } from '../../../io/redis/address.js';
-import { loadRedis } from '../../../io/redis/connection.js';
-import { checkScriptOptions, SCRIPT_OPTION_KEYS } from '../../../io/redis/script-client.js';
-import { Jobs } from '../jobs.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import type { JobsOptions } from '../link.js';
-import { RedisJobEngine } from './engine.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { warn } from '../../../base/core/report.ts';
+import type { EngineTlsOptions } from '../../../io/client/tls.ts';
+import type { RedisAccess } from '../../../io/redis/address.ts';
+import { loadRedis } from '../../../io/redis/connection.ts';
+import { checkScriptOptions, SCRIPT_OPTION_KEYS } from '../../../io/redis/script-client.ts';
+import { Jobs } from '../jobs.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import type { JobsOptions } from '../link.ts';
+import { RedisJobEngine } from './engine.ts';
 
 /** Options of {@link connectRedisJobs}. */
 export interface RedisJobsOptions extends RedisAccess, JobsOptions {

@@ -1,15 +1,15 @@
-import type { Cancel } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { exponentialMs } from '../../../base/waiting/index.js';
-import type { RedisClient } from '../../../io/redis/connection.js';
-import { rawMessageOf } from '../../../io/redis/errors.js';
-import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type * as Engine from '../engine.js';
-import type { EngineResult, Page } from '../engine-parts.js';
-import { queueFull } from '../engine.js';
-import { KEYS } from './layout.js';
-import { SCRIPT } from './script.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { exponentialMs } from '../../../base/waiting/index.ts';
+import type { RedisClient } from '../../../io/redis/connection.ts';
+import { rawMessageOf } from '../../../io/redis/errors.ts';
+import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type * as Engine from '../engine.ts';
+import type { EngineResult, Page } from '../engine-parts.ts';
+import { queueFull } from '../engine.ts';
+import { KEYS } from './layout.ts';
+import { SCRIPT } from './script.ts';
 
 type NullableString = string | null;
 /** A Lua boolean as Redis returns it: `1` for true, `null` for false. */

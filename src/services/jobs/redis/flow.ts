@@ -1,4 +1,4 @@
-import { KEY_FULL_DELAY_MS } from '../engine-parts.js';
+import { KEY_FULL_DELAY_MS } from '../engine-parts.ts';
 
 /**
  * Lua, appended to `LAYOUT`: the job lifecycle. It enqueues, starts and finishes jobs, and applies the key and rate

@@ -1,4 +1,4 @@
-import { CANCELLED_OUTCOME, MAX_RESPONSE_BYTES, MAX_BATCH } from '../engine.js';
+import { CANCELLED_OUTCOME, MAX_RESPONSE_BYTES, MAX_BATCH } from '../engine.ts';
 
 /**
  * The Redis keys that hold all queues, without their prefix. The set is fixed so that each call can declare them all:

@@ -1,8 +1,8 @@
-import { OWN_ID_MARKER } from '../engine-parts.js';
-import { BUFFER } from './buffer.js';
-import { FLOW } from './flow.js';
-import { LAYOUT } from './layout.js';
-import { SCHEDULES } from './schedules.js';
+import { OWN_ID_MARKER } from '../engine-parts.ts';
+import { BUFFER } from './buffer.ts';
+import { FLOW } from './flow.ts';
+import { LAYOUT } from './layout.ts';
+import { SCHEDULES } from './schedules.ts';
 
 /**
  * The part of the jobs Lua script that implements the methods of `JobEngine`. `text()`, `number()` and the `take_`

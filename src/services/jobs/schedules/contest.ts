@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/core/clock.js';
-import type { Definition } from './definition.js';
-import { checksumOf, redefine, REMEMBER_MS, type Redefinition } from './plan.js';
-import type { ScheduleRecord } from './record.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Definition } from './definition.ts';
+import { checksumOf, redefine, REMEMBER_MS, type Redefinition } from './plan.ts';
+import type { ScheduleRecord } from './record.ts';
 
 /**
  * How long a challenger waits for another process to confirm that the stored definition is still in use. Each process

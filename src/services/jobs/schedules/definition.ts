@@ -1,12 +1,12 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber } from '../../../base/core/options.js';
-import type { LogOptions } from '../../../base/core/report.js';
-import { MAX_BATCH, MAX_TEXT_BYTES } from '../engine.js';
-import { MAX_MS } from '../rules.js';
-import { encode } from '../../engine-client/strings.js';
-import { decode } from '../values.js';
-import { aliasedZone, foreignSyntaxError } from './foreign-syntax.js';
-import { timingOf, type Trigger } from './timing.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import type { LogOptions } from '../../../base/core/report.ts';
+import { MAX_BATCH, MAX_TEXT_BYTES } from '../engine.ts';
+import { MAX_MS } from '../rules.ts';
+import { encode } from '../../engine-client/strings.ts';
+import { decode } from '../values.ts';
+import { aliasedZone, foreignSyntaxError } from './foreign-syntax.ts';
+import { timingOf, type Trigger } from './timing.ts';
 
 /** What a schedule does with its slots, the times at which it is due. */
 export interface ScheduleRules<Input = unknown> {

@@ -1,19 +1,19 @@
-import { evictOldest } from '../../../base/collections/evict.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { Report, ReportOptions } from '../../../base/core/report.js';
-import { backOffMs, expectWork, sleepInBackground, WakeablePause } from '../../../base/waiting/index.js';
-import { BACK_OFF } from '../../engine-client/link.js';
-import { MAX_BATCH, type StoredSchedule } from '../engine.js';
-import type { JobsLink } from '../link.js';
-import type { QueueRules } from '../rules.js';
-import { MAX_POLL_MS, STANDBY_DELAY } from './loop.js';
-import { advance, lostSlotErrors, type Step } from './plan.js';
-import { GRACE_MS, readRecord, type ScheduleInfo } from './record.js';
-import { StalledClockGuard } from './stalled-clock.js';
-import { createScheduleSnapshot, readPage } from './stored.js';
-import { isoOf, timingOf } from './timing.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { Report, ReportOptions } from '../../../base/core/report.ts';
+import { backOffMs, expectWork, sleepInBackground, WakeablePause } from '../../../base/waiting/index.ts';
+import { BACK_OFF } from '../../engine-client/link.ts';
+import { MAX_BATCH, type StoredSchedule } from '../engine.ts';
+import type { JobsLink } from '../link.ts';
+import type { QueueRules } from '../rules.ts';
+import { MAX_POLL_MS, STANDBY_DELAY } from './loop.ts';
+import { advance, lostSlotErrors, type Step } from './plan.ts';
+import { GRACE_MS, readRecord, type ScheduleInfo } from './record.ts';
+import { StalledClockGuard } from './stalled-clock.ts';
+import { createScheduleSnapshot, readPage } from './stored.ts';
+import { isoOf, timingOf } from './timing.ts';
 
 /** How many due schedules are advanced at once. */
 const BATCH_SIZE = 32;

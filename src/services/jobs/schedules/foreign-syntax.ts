@@ -2,9 +2,9 @@
  * Detects cron expressions and time zones from other systems that would be misread here. Only new definitions are
  * checked: stored ones keep running.
  */
-import { describeValue, InvalidOptionError } from '../../../base/core/errors.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
-import { isZone, timingOf, type Trigger } from './timing.js';
+import { describeValue, InvalidOptionError } from '../../../base/core/errors.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { isZone, timingOf, type Trigger } from './timing.ts';
 
 /** What BullMQ, pg-boss, node-cron and Kubernetes call the option `zone`. */
 const ZONE_ALIASES = ['tz', 'timezone', 'timeZone'];

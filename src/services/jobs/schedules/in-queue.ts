@@ -2,23 +2,23 @@
  * Defines, lists and removes the schedules of a job queue. By default, each process that defines a schedule runs a loop
  * that adds its jobs. With `runBy: 'workers'`, the queue's workers add them instead.
  */
-import { evictOldest } from '../../../base/collections/evict.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { asOneCall } from '../../../base/core/outcome.js';
-import { reporter, warn } from '../../../base/core/report.js';
-import { checkSignal } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { createDraft } from '../draft.js';
-import { MAX_BATCH, type ScheduleChange } from '../engine.js';
-import type { JobsLink } from '../link.js';
-import type { QueueRules } from '../rules.js';
-import { checkDefinition, DEFINITION_KEYS, type Definition, type ScheduleDefinition } from './definition.js';
-import { ScheduleLoop, type ScheduleSnapshot } from './loop.js';
-import { checksumOf, redefine } from './plan.js';
-import type { ScheduleInfo } from './record.js';
-import { ScheduleQuota } from './quota.js';
-import { createScheduleChange, checkSize, createScheduleSnapshot, readPage } from './stored.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { asOneCall } from '../../../base/core/outcome.ts';
+import { reporter, warn } from '../../../base/core/report.ts';
+import { checkSignal } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { createDraft } from '../draft.ts';
+import { MAX_BATCH, type ScheduleChange } from '../engine.ts';
+import type { JobsLink } from '../link.ts';
+import type { QueueRules } from '../rules.ts';
+import { checkDefinition, DEFINITION_KEYS, type Definition, type ScheduleDefinition } from './definition.ts';
+import { ScheduleLoop, type ScheduleSnapshot } from './loop.ts';
+import { checksumOf, redefine } from './plan.ts';
+import type { ScheduleInfo } from './record.ts';
+import { ScheduleQuota } from './quota.ts';
+import { createScheduleChange, checkSize, createScheduleSnapshot, readPage } from './stored.ts';
 
 /** What this process knows about its work on a schedule. */
 export interface ScheduleStatus {

@@ -2,26 +2,26 @@
  * Schedules that need no job queue. The schedule is a record in a coordination store, whose `open` field lists the
  * scheduled times (slots) whose runs have not finished.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkHandler } from '../../../base/core/callback-results.js';
-import { warnOfJsonChange } from '../../../base/core/json-loss.js';
-import { asOneCall, type TrackWrite } from '../../../base/core/outcome.js';
-import { warn } from '../../../base/core/report.js';
-import { systemRandom } from '../../../base/core/system.js';
-import { checkSignal, onAbort, withTimeout } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { logOf, randomOf, createStoreReporter } from '../../coordination/background.js';
-import { closingOf } from '../../coordination/drain.js';
-import type { CoordinationStore } from '../../coordination/store.js';
-import { retryCall, signalOf } from '../../coordination/waits.js';
-import { checkName } from '../../engine-client/strings.js';
-import { checkDefinition, DEFINITION_KEYS, type ScheduleDefinition } from './definition.js';
-import type { Schedule, ScheduleStatus } from './in-queue.js';
-import { ScheduleLoop, type ScheduleSnapshot } from './loop.js';
-import { redefine } from './plan.js';
-import { scheduleInfoOf, type ScheduleInfo } from './record.js';
-import { keyOf, putRecord, RUN_KEYS, SlotRuns, type SlotHandler, type SlotRunOptions } from './slot-runs.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkHandler } from '../../../base/core/callback-results.ts';
+import { warnOfJsonChange } from '../../../base/core/json-loss.ts';
+import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
+import { warn } from '../../../base/core/report.ts';
+import { systemRandom } from '../../../base/core/system.ts';
+import { checkSignal, onAbort, withTimeout } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { logOf, randomOf, createStoreReporter } from '../../coordination/background.ts';
+import { closingOf } from '../../coordination/drain.ts';
+import type { CoordinationStore } from '../../coordination/store.ts';
+import { retryCall, signalOf } from '../../coordination/waits.ts';
+import { checkName } from '../../engine-client/strings.ts';
+import { checkDefinition, DEFINITION_KEYS, type ScheduleDefinition } from './definition.ts';
+import type { Schedule, ScheduleStatus } from './in-queue.ts';
+import { ScheduleLoop, type ScheduleSnapshot } from './loop.ts';
+import { redefine } from './plan.ts';
+import { scheduleInfoOf, type ScheduleInfo } from './record.ts';
+import { keyOf, putRecord, RUN_KEYS, SlotRuns, type SlotHandler, type SlotRunOptions } from './slot-runs.ts';
 
 /** Options of {@link openSchedule}. `signal` aborts only the opening call, not the schedule. */
 export interface StoreScheduleOptions extends SlotRunOptions, CallOptions {}

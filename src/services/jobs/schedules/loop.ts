@@ -2,19 +2,19 @@
  * The polling loop that each replica runs for a schedule. When a scheduled time (a slot) is due, the replicas race to
  * advance the stored record with a compare-and-set, and the winner's write creates the run.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { Report } from '../../../base/core/report.js';
-import { backOffMs, expectWork, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
-import { outsideTrace } from '../../../io/requests/traced.js';
-import { BACK_OFF } from '../../engine-client/link.js';
-import { DefinitionContest } from './contest.js';
-import type { Definition } from './definition.js';
-import { advance, lostSlotErrors, type Step } from './plan.js';
-import { GRACE_MS, readRecord, type OpenRuns, type ScheduleRecord } from './record.js';
-import { StalledClockGuard } from './stalled-clock.js';
-import { isoOf, timingOf } from './timing.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { backOffMs, expectWork, holdProcess, WakeablePause } from '../../../base/waiting/index.ts';
+import { outsideTrace } from '../../../io/requests/traced.ts';
+import { BACK_OFF } from '../../engine-client/link.ts';
+import { DefinitionContest } from './contest.ts';
+import type { Definition } from './definition.ts';
+import { advance, lostSlotErrors, type Step } from './plan.ts';
+import { GRACE_MS, readRecord, type OpenRuns, type ScheduleRecord } from './record.ts';
+import { StalledClockGuard } from './stalled-clock.ts';
+import { isoOf, timingOf } from './timing.ts';
 
 /** A schedule as it was just read. */
 export interface ScheduleSnapshot {

@@ -2,14 +2,14 @@
  * The state transitions of a stored schedule, as pure functions shared by queues and coordination stores. A slot is a
  * time at which the schedule is due.
  */
-import { crc32 } from '../../../base/core/crc32.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { triggerOf, type Definition } from './definition.js';
-import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.js';
-import { foreignSyntaxError } from './foreign-syntax.js';
-import { timingOf, type Timing } from './timing.js';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { triggerOf, type Definition } from './definition.ts';
+import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.ts';
+import { foreignSyntaxError } from './foreign-syntax.ts';
+import { timingOf, type Timing } from './timing.ts';
 
 /** How long a replaced definition is remembered, so that an outdated replica cannot restore it. */
 export const REMEMBER_MS = 86_400_000;

@@ -1,7 +1,7 @@
 /** The stored form of a schedule, and its parser. A slot is a time at which the schedule is due. */
-import { MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { isCount } from '../../../base/core/parsing.js';
-import { checkRules, triggerOf, type Definition, type ScheduleDefinition } from './definition.js';
+import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import { isCount } from '../../../base/core/parsing.ts';
+import { checkRules, triggerOf, type Definition, type ScheduleDefinition } from './definition.ts';
 
 /** The version of the stored format. */
 export const FORMAT = 1;

@@ -1,20 +1,20 @@
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, pickOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { createWarnOnce, type Report } from '../../../base/core/report.js';
-import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
-import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.js';
-import { addWork } from '../../../base/waiting/work.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import { logOf, createStoreReporter } from '../../coordination/background.js';
-import { holdersOf } from '../../coordination/drain.js';
-import type { Grant } from '../../coordination/recipes/grant.js';
-import { Mutex } from '../../coordination/recipes/mutex.js';
-import type { OwnerOptions } from '../../coordination/recipes/queue.js';
-import type { CoordinationStore, WriteOptions } from '../../coordination/store.js';
-import { backgroundRetryOptions, retryWatch } from '../../coordination/waits.js';
-import { readRecord, type OpenRuns, type ScheduleRecord } from './record.js';
-import { isoOf } from './timing.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, pickOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { createWarnOnce, type Report } from '../../../base/core/report.ts';
+import { retryForever, withAnySignal } from '../../../base/waiting/index.ts';
+import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.ts';
+import { addWork } from '../../../base/waiting/work.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import { logOf, createStoreReporter } from '../../coordination/background.ts';
+import { holdersOf } from '../../coordination/drain.ts';
+import type { Grant } from '../../coordination/recipes/grant.ts';
+import { Mutex } from '../../coordination/recipes/mutex.ts';
+import type { OwnerOptions } from '../../coordination/recipes/queue.ts';
+import type { CoordinationStore, WriteOptions } from '../../coordination/store.ts';
+import { backgroundRetryOptions, retryWatch } from '../../coordination/waits.ts';
+import { readRecord, type OpenRuns, type ScheduleRecord } from './record.ts';
+import { isoOf } from './timing.ts';
 
 /** What the handler of {@link openSchedule} gets. */
 export interface SlotRun<Input = unknown> {

@@ -2,18 +2,18 @@
  * Reads and writes the schedules in a job engine. A slot is a time at which a schedule is due, and an open run is a
  * slot's unfinished job.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { byteLength } from '../../../base/core/utf8.js';
-import { createDraft } from '../draft.js';
-import type { JobEngine, NewJob, ScheduleChange } from '../engine.js';
-import { ifSupported } from '../health.js';
-import type { JobsLink } from '../link.js';
-import type { QueueRules } from '../rules.js';
-import type { Definition } from './definition.js';
-import type { ScheduleSnapshot } from './loop.js';
-import { MAX_REPLACED } from './plan.js';
-import { scheduleInfoOf, type OpenRuns, type ScheduleInfo, type ScheduleRecord } from './record.js';
-import { isoOf } from './timing.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { byteLength } from '../../../base/core/utf8.ts';
+import { createDraft } from '../draft.ts';
+import type { JobEngine, NewJob, ScheduleChange } from '../engine.ts';
+import { ifSupported } from '../health.ts';
+import type { JobsLink } from '../link.ts';
+import type { QueueRules } from '../rules.ts';
+import type { Definition } from './definition.ts';
+import type { ScheduleSnapshot } from './loop.ts';
+import { MAX_REPLACED } from './plan.ts';
+import { scheduleInfoOf, type OpenRuns, type ScheduleInfo, type ScheduleRecord } from './record.ts';
+import { isoOf } from './timing.ts';
 
 /** The largest schedule record that a job engine accepts. */
 const MAX_RECORD_BYTES = 2048;

@@ -1,8 +1,8 @@
 import { Cron } from 'croner';
-import { evictOldest } from '../../../base/collections/evict.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { dateAt } from '../../../base/core/system.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { dateAt } from '../../../base/core/system.ts';
 
 /** When a schedule is due. */
 export type Trigger = { readonly cron: string; readonly zone: string } | { readonly everyMs: number };

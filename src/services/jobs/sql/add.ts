@@ -4,17 +4,17 @@
  * by its parent's `family` id and its index, `place`. The table `notes` holds wake-up rows, which make the next claim
  * check a key.
  */
-import { classifySqlError } from '../../../io/sql/errors.js';
-import { dueAtOf } from '../engine-parts.js';
-import { queueFull, type NewJob } from '../engine.js';
-import { insertWithinLimit, insertInPostgres } from './postgres.js';
-import type { Parent } from './rows.js';
-import type { JobSession } from './session.js';
-import type { Columns } from '../../../io/sql/session.js';
-import { numberOrNull, raw, textOf } from '../../../io/sql/template.js';
-import { adjustQueueSizes, mergeSizes, type SizeEstimates } from './sizes.js';
-import { BEHIND, DEAD, LATER, positionOf, RUNNING, STARTED, qualify } from './tables.js';
-import { movedToken } from './tokens.js';
+import { classifySqlError } from '../../../io/sql/errors.ts';
+import { dueAtOf } from '../engine-parts.ts';
+import { queueFull, type NewJob } from '../engine.ts';
+import { insertWithinLimit, insertInPostgres } from './postgres.ts';
+import type { Parent } from './rows.ts';
+import type { JobSession } from './session.ts';
+import type { Columns } from '../../../io/sql/session.ts';
+import { numberOrNull, raw, textOf } from '../../../io/sql/template.ts';
+import { adjustQueueSizes, mergeSizes, type SizeEstimates } from './sizes.ts';
+import { BEHIND, DEAD, LATER, positionOf, RUNNING, STARTED, qualify } from './tables.ts';
+import { movedToken } from './tokens.ts';
 
 /** A job to insert. */
 interface Addition {

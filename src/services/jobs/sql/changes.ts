@@ -6,15 +6,15 @@
  * identified by its parent's `family` and its index, `place`. A wake-up row in the table `notes` makes the next claim
  * recheck a key or a parent.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import type { Columns } from '../../../io/sql/session.js';
-import { joinSql, numberOrNull, raw, sql, textOrNull } from '../../../io/sql/template.js';
-import { CANCEL_MARKS } from '../engine-parts.js';
-import { CANCELLED_OUTCOME, type CancelMode, type ChildOutcome, type Settlement } from '../engine.js';
-import { initialColumns } from './add.js';
-import { HAS_CANCEL_MARK, type JobEntry } from './rows.js';
-import type { JobChange, JobSession } from './session.js';
-import { adjustQueueSizes } from './sizes.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { Columns } from '../../../io/sql/session.ts';
+import { joinSql, numberOrNull, raw, sql, textOrNull } from '../../../io/sql/template.ts';
+import { CANCEL_MARKS } from '../engine-parts.ts';
+import { CANCELLED_OUTCOME, type CancelMode, type ChildOutcome, type Settlement } from '../engine.ts';
+import { initialColumns } from './add.ts';
+import { HAS_CANCEL_MARK, type JobEntry } from './rows.ts';
+import type { JobChange, JobSession } from './session.ts';
+import { adjustQueueSizes } from './sizes.ts';
 import {
   DEAD,
   DONE,
@@ -28,8 +28,8 @@ import {
   STAGES,
   STARTED,
   qualify,
-} from './tables.js';
-import { leaveTombstones } from './tokens.js';
+} from './tables.ts';
+import { leaveTombstones } from './tokens.ts';
 
 /**
  * The result of changing jobs: one answer per job, and the queues with parent jobs that may now be unblocked because a

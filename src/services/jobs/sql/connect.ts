@@ -1,8 +1,8 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { EngineTlsOptions } from '../../../io/client/tls.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import { openWithPool } from '../../engine-client/postgres.js';
-import { SqlJobs, type SqlJobsOptions } from './sql-jobs.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { EngineTlsOptions } from '../../../io/client/tls.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import { openWithPool } from '../../engine-client/postgres.ts';
+import { SqlJobs, type SqlJobsOptions } from './sql-jobs.ts';
 
 /** Options of {@link connectPostgresJobs}. */
 export interface PostgresJobsOptions extends Omit<SqlJobsOptions, 'database'> {

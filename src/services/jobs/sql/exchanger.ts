@@ -1,18 +1,18 @@
-import type { Outcome } from '../../../base/core/errors.js';
-import type { TableAccess } from '../../../io/sql/table-access.js';
-import { sql, textOrNull } from '../../../io/sql/template.js';
-import type { Claim, Exchanged, Settlement } from '../engine.js';
-import { renew, settle, type ChangeResult } from './changes.js';
-import { hasLimits, readSummary, startOnce, msUntilClaimable } from './claim.js';
-import { FLOOR_MS, ClaimHints, probeSnapshot } from './hints.js';
-import { PlanCache } from './plans.js';
-import { claimInPostgres, type ClaimOutcome } from './postgres-claim.js';
-import { settleInPostgres } from './postgres.js';
-import { BoundedCache } from './bounded-cache.js';
-import { JOB_COLUMNS } from './rows.js';
-import type { JobSession } from './session.js';
-import { qualify } from './tables.js';
-import { claimedJobOf, advanceSerialsToClock, readServerId } from './tokens.js';
+import type { Outcome } from '../../../base/core/errors.ts';
+import type { TableAccess } from '../../../io/sql/table-access.ts';
+import { sql, textOrNull } from '../../../io/sql/template.ts';
+import type { Claim, Exchanged, Settlement } from '../engine.ts';
+import { renew, settle, type ChangeResult } from './changes.ts';
+import { hasLimits, readSummary, startOnce, msUntilClaimable } from './claim.ts';
+import { FLOOR_MS, ClaimHints, probeSnapshot } from './hints.ts';
+import { PlanCache } from './plans.ts';
+import { claimInPostgres, type ClaimOutcome } from './postgres-claim.ts';
+import { settleInPostgres } from './postgres.ts';
+import { BoundedCache } from './bounded-cache.ts';
+import { JOB_COLUMNS } from './rows.ts';
+import type { JobSession } from './session.ts';
+import { qualify } from './tables.ts';
+import { claimedJobOf, advanceSerialsToClock, readServerId } from './tokens.ts';
 
 /** Runs a transaction that may end jobs, and then unblocks their parents. */
 export type RunChange = <Answer>(

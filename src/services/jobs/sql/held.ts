@@ -1,9 +1,9 @@
 /** Tells a worker what has happened to the jobs that it holds, without writing to them. */
-import { sql, textOf } from '../../../io/sql/template.js';
-import type { CompletionState, HeldJob } from '../engine-parts.js';
-import { HAS_CANCEL_MARK } from './rows.js';
-import type { JobSession } from './session.js';
-import { DONE, qualify, RUNNING } from './tables.js';
+import { sql, textOf } from '../../../io/sql/template.ts';
+import type { CompletionState, HeldJob } from '../engine-parts.ts';
+import { HAS_CANCEL_MARK } from './rows.ts';
+import type { JobSession } from './session.ts';
+import { DONE, qualify, RUNNING } from './tables.ts';
 
 /** Returns for each job whether it still runs under its claim, and is not cancelled. */
 export async function stillRunning(session: JobSession, queue: string, jobs: readonly HeldJob[]): Promise<boolean[]> {

@@ -2,10 +2,10 @@
  * Keeps PostgreSQL claims fast while a long-lived snapshot prevents vacuuming. For a ready job, the column `tier` is
  * its negated priority, and `moment` is the time at which it became ready.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { sql, textOrNull } from '../../../io/sql/template.js';
-import type { JobSession } from './session.js';
-import { READY } from './tables.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { sql, textOrNull } from '../../../io/sql/template.ts';
+import type { JobSession } from './session.ts';
+import { READY } from './tables.ts';
 
 /** How often to check for a long-lived MVCC snapshot, in claims, while none has been detected. */
 const CLAIMS_PER_PROBE = 100;

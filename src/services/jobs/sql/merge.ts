@@ -10,16 +10,16 @@
  *
  * A job's `standing` is its position within its key, and `family` links it to its children; see `tables.ts`.
  */
-import type { Row } from '../../../io/sql/query.js';
-import { joinSql, raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
-import { isExemptFromDedup } from '../engine-parts.js';
-import { MAX_BATCH, type UpsertedJob } from '../engine.js';
-import { decode, type Meta } from '../values.js';
-import { reschedule } from './changes.js';
-import { ENTRY_COLUMNS, entryOf, type JobEntry } from './rows.js';
-import type { JobSession } from './session.js';
-import { adjustQueueSizes } from './sizes.js';
-import { LATER, NEXT, qualify, STARTED } from './tables.js';
+import type { Row } from '../../../io/sql/query.ts';
+import { joinSql, raw, sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import { isExemptFromDedup } from '../engine-parts.ts';
+import { MAX_BATCH, type UpsertedJob } from '../engine.ts';
+import { decode, type Meta } from '../values.ts';
+import { reschedule } from './changes.ts';
+import { ENTRY_COLUMNS, entryOf, type JobEntry } from './rows.ts';
+import type { JobSession } from './session.ts';
+import { adjustQueueSizes } from './sizes.ts';
+import { LATER, NEXT, qualify, STARTED } from './tables.ts';
 
 /**
  * The sort value (`moment`) of a merge request. It is lower than that of any other wake-up row, so merge requests are

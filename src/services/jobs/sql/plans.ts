@@ -1,8 +1,8 @@
 /** Makes PostgreSQL replan the job engine's prepared statements as the tables grow or shrink. */
-import { markPrepared } from '../../../io/sql/prepared.js';
-import type { Row } from '../../../io/sql/query.js';
-import { raw, sql, type Sql } from '../../../io/sql/template.js';
-import type { JobSession } from './session.js';
+import { markPrepared } from '../../../io/sql/prepared.ts';
+import type { Row } from '../../../io/sql/query.ts';
+import { raw, sql, type Sql } from '../../../io/sql/template.ts';
+import type { JobSession } from './session.ts';
 
 /** The tables that claims and settlements search. */
 const TABLES = ['jobs', 'notes', 'rates'] as const;

@@ -3,17 +3,17 @@
  * dialects share. The column `line` is a job's `queue/key`, `moment` is the timestamp that orders its stage, and the
  * table `notes` holds wake-up rows; see `tables.ts`.
  */
-import { markPrepared } from '../../../io/sql/prepared.js';
-import type { Row } from '../../../io/sql/query.js';
-import type { Settlement } from '../engine.js';
-import { opaqueParam, type PlanCache } from './plans.js';
-import { HAS_CANCEL_MARK } from './rows.js';
-import { channelOf } from '../../../io/sql/wake-notifier.js';
-import type { JobSession } from './session.js';
-import { NOTHING, type Columns } from '../../../io/sql/session.js';
-import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
-import { raw, sql, textOrNull, type Sql } from '../../../io/sql/template.js';
-import { transitionOf, READY, RUNNING, qualify } from './tables.js';
+import { markPrepared } from '../../../io/sql/prepared.ts';
+import type { Row } from '../../../io/sql/query.ts';
+import type { Settlement } from '../engine.ts';
+import { opaqueParam, type PlanCache } from './plans.ts';
+import { HAS_CANCEL_MARK } from './rows.ts';
+import { channelOf } from '../../../io/sql/wake-notifier.ts';
+import type { JobSession } from './session.ts';
+import { NOTHING, type Columns } from '../../../io/sql/session.ts';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
+import { raw, sql, textOrNull, type Sql } from '../../../io/sql/template.ts';
+import { transitionOf, READY, RUNNING, qualify } from './tables.ts';
 
 const NEW_JOB_COLUMNS = `queue text, path text, job_key text, line text, stage smallint, tier integer, moment bigint, priority smallint,
   added_at bigint, run_at bigint, input text, meta text, children integer, family text, parent text`;

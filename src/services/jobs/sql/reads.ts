@@ -3,10 +3,10 @@
  * is its position within that key, and `moment` is the timestamp that orders its stage. A child is identified by its
  * parent's `family` and its index, `place`.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 
-import { NOTHING } from '../../../io/sql/session.js';
-import type { EngineResult, Page } from '../engine-parts.js';
+import { NOTHING } from '../../../io/sql/session.ts';
+import type { EngineResult, Page } from '../engine-parts.ts';
 import {
   MAX_BATCH,
   type ChildOutcome,
@@ -16,12 +16,12 @@ import {
   type JobStalls,
   type JobState,
   type StoredJob,
-} from '../engine.js';
-import { readKeyHeads } from './wakeups.js';
-import { bytesOf, truncateToResponse, JOB_COLUMNS, jobOf, entryOf, type JobEntry } from './rows.js';
-import type { JobSession } from './session.js';
-import { numberOrNull, raw, sql, textOf, textOrNull } from '../../../io/sql/template.js';
-import { BEHIND, DELAYED, HELD, LATER, PARENT, READY, RUNNING, STAGES, STARTED, stateOf, qualify } from './tables.js';
+} from '../engine.ts';
+import { readKeyHeads } from './wakeups.ts';
+import { bytesOf, truncateToResponse, JOB_COLUMNS, jobOf, entryOf, type JobEntry } from './rows.ts';
+import type { JobSession } from './session.ts';
+import { numberOrNull, raw, sql, textOf, textOrNull } from '../../../io/sql/template.ts';
+import { BEHIND, DELAYED, HELD, LATER, PARENT, READY, RUNNING, STAGES, STARTED, stateOf, qualify } from './tables.ts';
 
 export async function get(session: JobSession, queue: string, id: string): Promise<StoredJob | null> {
   const [row] =

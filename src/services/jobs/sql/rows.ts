@@ -1,10 +1,10 @@
 /** The column lists for reading the `jobs` table, and the functions that decode its rows. */
-import type { SqlDialect } from '../../../io/sql/database.js';
-import type { Row } from '../../../io/sql/query.js';
-import { cancelMarkOf, CANCEL_MARKS } from '../engine-parts.js';
-import { MAX_RESPONSE_BYTES, type CancelMode, type StoredJob } from '../engine.js';
-import { numberOrNull, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
-import { RUNNING, stateOf } from './tables.js';
+import type { SqlDialect } from '../../../io/sql/database.ts';
+import type { Row } from '../../../io/sql/query.ts';
+import { cancelMarkOf, CANCEL_MARKS } from '../engine-parts.ts';
+import { MAX_RESPONSE_BYTES, type CancelMode, type StoredJob } from '../engine.ts';
+import { numberOrNull, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.ts';
+import { RUNNING, stateOf } from './tables.ts';
 
 /** A job's row without its string payloads. `tables.ts` explains the columns. */
 export interface JobEntry {

@@ -1,13 +1,13 @@
 /**
  * Stores schedules in the SQL job engine. Their due times are indexed in `rates`, a general table of named timestamps.
  */
-import type { Row } from '../../../io/sql/query.js';
-import { NOTHING } from '../../../io/sql/session.js';
-import { sql, textOf, type Sql } from '../../../io/sql/template.js';
-import type { EngineResult } from '../engine-parts.js';
-import type { ScheduleChange, StoredSchedule } from '../engine.js';
-import type { JobSession } from './session.js';
-import { qualify } from './tables.js';
+import type { Row } from '../../../io/sql/query.ts';
+import { NOTHING } from '../../../io/sql/session.ts';
+import { sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import type { EngineResult } from '../engine-parts.ts';
+import type { ScheduleChange, StoredSchedule } from '../engine.ts';
+import type { JobSession } from './session.ts';
+import { qualify } from './tables.ts';
 
 /**
  * The pseudo-queue under which the table `rates` stores the due times of a queue's schedules. In those rows, `line`

@@ -1,8 +1,8 @@
-import { NOTHING, SqlSession, type Columns, type Locking } from '../../../io/sql/session.js';
-import { affectedRows, type Row } from '../../../io/sql/query.js';
-import { toBatches, joinSql, raw, sql, type Sql } from '../../../io/sql/template.js';
-import { bytesOf, ENTRY_COLUMNS, entryOf, JOB_COLUMNS, ENTRY_WITH_CANCEL_MARK, type JobEntry } from './rows.js';
-import type { Table } from './tables.js';
+import { NOTHING, SqlSession, type Columns, type Locking } from '../../../io/sql/session.ts';
+import { affectedRows, type Row } from '../../../io/sql/query.ts';
+import { toBatches, joinSql, raw, sql, type Sql } from '../../../io/sql/template.ts';
+import { bytesOf, ENTRY_COLUMNS, entryOf, JOB_COLUMNS, ENTRY_WITH_CANCEL_MARK, type JobEntry } from './rows.ts';
+import type { Table } from './tables.ts';
 
 /** New values for the job with this `seq`. */
 export type JobChange = Columns & { readonly seq: number };

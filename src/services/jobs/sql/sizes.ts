@@ -1,9 +1,9 @@
 /** A queue's size is its number of unfinished jobs: the sum of its delta rows in the table `sizes`. */
-import type { Clock } from '../../../base/core/clock.js';
-import { sql, type Sql } from '../../../io/sql/template.js';
-import { MAX_BATCH } from '../engine.js';
-import { BoundedCache } from './bounded-cache.js';
-import type { JobSession } from './session.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { sql, type Sql } from '../../../io/sql/template.ts';
+import { MAX_BATCH } from '../engine.ts';
+import { BoundedCache } from './bounded-cache.ts';
+import type { JobSession } from './session.ts';
 
 /** How long an estimate of a size is used. It lacks the jobs that other processes add meanwhile. */
 const ESTIMATE_MS = 1000;

@@ -3,35 +3,35 @@
  * waiting workers afterwards. Writers append bookkeeping rows to avoid lock contention, and compaction merges or
  * consumes those rows.
  */
-import type { Cancel } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { waitAtMost, withTimeout } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { isLockTimeout } from '../../../io/sql/errors.js';
-import type { DriverQuery } from '../../../io/sql/query.js';
-import type { Locking } from '../../../io/sql/session.js';
-import { afterCommit, statementsOf } from '../../../io/sql/statements.js';
-import type * as Engine from '../engine.js';
-import { TableAccess, type Connections } from '../../../io/sql/table-access.js';
-import type { EngineResult, HeldJob, InternalEngine, Page } from '../engine-parts.js';
-import { add } from './add.js';
-import { cancel, complete, deleteIfDone, remove, retry, runNow, type ChangeResult } from './changes.js';
-import { hasLimits, readSummary } from './claim.js';
-import { Exchanger, type RunChange } from './exchanger.js';
-import { completionStates, stillRunning } from './held.js';
-import { notifyOnCommit } from './postgres.js';
-import * as reads from './reads.js';
-import { BoundedCache } from './bounded-cache.js';
-import type { JobEntry } from './rows.js';
-import * as schedules from './schedules.js';
-import { JobSession } from './session.js';
-import { SizeEstimates } from './sizes.js';
-import { schemaOf, stateOf, qualify } from './tables.js';
-import { advanceSerials } from './tokens.js';
-import { planSweep, sweep, compactQueue, type SweepRule } from './maintenance.js';
-import { requestMerges, withMergeRule } from './merge.js';
-import { upsert } from './upsert.js';
-import { WakeNotifier } from '../../../io/sql/wake-notifier.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { waitAtMost, withTimeout } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { isLockTimeout } from '../../../io/sql/errors.ts';
+import type { DriverQuery } from '../../../io/sql/query.ts';
+import type { Locking } from '../../../io/sql/session.ts';
+import { afterCommit, statementsOf } from '../../../io/sql/statements.ts';
+import type * as Engine from '../engine.ts';
+import { TableAccess, type Connections } from '../../../io/sql/table-access.ts';
+import type { EngineResult, HeldJob, InternalEngine, Page } from '../engine-parts.ts';
+import { add } from './add.ts';
+import { cancel, complete, deleteIfDone, remove, retry, runNow, type ChangeResult } from './changes.ts';
+import { hasLimits, readSummary } from './claim.ts';
+import { Exchanger, type RunChange } from './exchanger.ts';
+import { completionStates, stillRunning } from './held.ts';
+import { notifyOnCommit } from './postgres.ts';
+import * as reads from './reads.ts';
+import { BoundedCache } from './bounded-cache.ts';
+import type { JobEntry } from './rows.ts';
+import * as schedules from './schedules.ts';
+import { JobSession } from './session.ts';
+import { SizeEstimates } from './sizes.ts';
+import { schemaOf, stateOf, qualify } from './tables.ts';
+import { advanceSerials } from './tokens.ts';
+import { planSweep, sweep, compactQueue, type SweepRule } from './maintenance.ts';
+import { requestMerges, withMergeRule } from './merge.ts';
+import { upsert } from './upsert.ts';
+import { WakeNotifier } from '../../../io/sql/wake-notifier.ts';
 
 /** How long `add` and `close` wait for work in the background. */
 const BACKGROUND_MS = 1000;

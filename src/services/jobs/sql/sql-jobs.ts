@@ -1,11 +1,11 @@
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { borrowConnections, type Connections } from '../../../io/sql/table-access.js';
-import type { Database } from '../../../io/sql/database.js';
-import { checkDatabase, checkTable } from '../../../io/sql/table.js';
-import { Jobs } from '../jobs.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import type { JobsOptions } from '../link.js';
-import { SqlEngine } from './sql-engine.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { borrowConnections, type Connections } from '../../../io/sql/table-access.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { checkDatabase, checkTable } from '../../../io/sql/table.ts';
+import { Jobs } from '../jobs.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import type { JobsOptions } from '../link.ts';
+import { SqlEngine } from './sql-engine.ts';
 
 /** Options of {@link sqlJobs}. */
 export interface SqlJobsOptions extends JobsOptions {

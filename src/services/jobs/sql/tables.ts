@@ -2,10 +2,10 @@
  * The schema of the SQL job engine. A job is found by `path` (`queue/id`), and grouped with the other jobs of its key
  * by `line` (`queue/key`). A child's outcome is stored under its parent's `family` id and its own index, `place`.
  */
-import type { SqlDialect } from '../../../io/sql/database.js';
-import { createTableSql, exactTextTypes } from '../../../io/sql/schema.js';
-import { columnTypes } from '../../../io/sql/table.js';
-import type { JobState, Settlement } from '../engine.js';
+import type { SqlDialect } from '../../../io/sql/database.ts';
+import { createTableSql, exactTextTypes } from '../../../io/sql/schema.ts';
+import { columnTypes } from '../../../io/sql/table.ts';
+import type { JobState, Settlement } from '../engine.ts';
 
 /**
  * The values of a job's `stage` column. The index `order` sorts each stage by `tier` (a rank) and then by `moment` (a

@@ -8,12 +8,12 @@
  * For a job without a key, the token is at least the number of seconds since {@link EPOCH_MS}. Compatibility: that
  * value fits the 32-bit column `token`, which workers of older versions simply increment.
  */
-import type { Row } from '../../../io/sql/query.js';
-import { NOTHING } from '../../../io/sql/session.js';
-import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
-import type { Claimed } from '../engine.js';
-import { jobOf, type JobEntry } from './rows.js';
-import type { JobSession } from './session.js';
+import type { Row } from '../../../io/sql/query.ts';
+import { NOTHING } from '../../../io/sql/session.ts';
+import { raw, sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import type { Claimed } from '../engine.ts';
+import { jobOf, type JobEntry } from './rows.ts';
+import type { JobSession } from './session.ts';
 
 /**
  * Compatibility: added to serial numbers, so that new tokens exceed those issued by release 0.2.0, whose token was

@@ -2,15 +2,15 @@
  * Implements the `ifWaiting` option on SQL: a new job is dropped in favor of, or overwrites, the last unstarted job
  * with the same key.
  */
-import { sql } from '../../../io/sql/template.js';
-import type { NewJob, UpsertedJob } from '../engine.js';
-import { dueAtOf } from '../engine-parts.js';
-import { reschedule } from './changes.js';
-import { lockIfReplaceable, processMergeRequests, type Replaceable } from './merge.js';
-import { readKeyHeads, queryPerKey } from './wakeups.js';
-import { ENTRY_COLUMNS } from './rows.js';
-import type { JobSession } from './session.js';
-import { LATER, qualify } from './tables.js';
+import { sql } from '../../../io/sql/template.ts';
+import type { NewJob, UpsertedJob } from '../engine.ts';
+import { dueAtOf } from '../engine-parts.ts';
+import { reschedule } from './changes.ts';
+import { lockIfReplaceable, processMergeRequests, type Replaceable } from './merge.ts';
+import { readKeyHeads, queryPerKey } from './wakeups.ts';
+import { ENTRY_COLUMNS } from './rows.ts';
+import type { JobSession } from './session.ts';
+import { LATER, qualify } from './tables.ts';
 
 /**
  * Merges `jobs` into the waiting jobs of their keys where possible. Returns the resulting id of each, and the jobs that

@@ -6,13 +6,13 @@
  * These rows are read under the queue lock, before the jobs that they refer to, and only the rows that were read are
  * deleted. So no order of commits can leave a job blocked forever.
  */
-import { NOTHING } from '../../../io/sql/session.js';
-import { MAX_BATCH } from '../engine.js';
-import { mergeRequested } from './merge.js';
-import { ENTRY_COLUMNS, entryOf, type JobEntry } from './rows.js';
-import type { JobSession } from './session.js';
-import { joinSql, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
-import { DELAYED, HELD, LATER, NEXT, PARENT, positionOf, READY, RUNNING, STARTED } from './tables.js';
+import { NOTHING } from '../../../io/sql/session.ts';
+import { MAX_BATCH } from '../engine.ts';
+import { mergeRequested } from './merge.ts';
+import { ENTRY_COLUMNS, entryOf, type JobEntry } from './rows.ts';
+import type { JobSession } from './session.ts';
+import { joinSql, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.ts';
+import { DELAYED, HELD, LATER, NEXT, PARENT, positionOf, READY, RUNNING, STARTED } from './tables.ts';
 
 /**
  * A query for a queue's first wake-up rows, ordered by `moment`. That is the time at which a job left its key, or the

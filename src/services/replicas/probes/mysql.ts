@@ -1,9 +1,9 @@
 /** Reads the role and replication position of a MariaDB or MySQL server from its global transaction ids (GTIDs). */
-import { QuorateError } from '../../../base/core/errors.js';
-import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
-import type { Query } from '../../../io/sql/query.js';
-import type { LogMark, Observation, Probe } from '../observation.js';
-import { queryStrings } from './row.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import type { LogMark, Observation, Probe } from '../observation.ts';
+import { queryStrings } from './row.ts';
 
 const COMMON_COLUMNS = { time: `${NOW_MICROS_SQL.mysql} DIV 1000`, readonly: '@@global.read_only' } as const;
 

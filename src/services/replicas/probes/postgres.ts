@@ -2,11 +2,11 @@
  * Reads the role and write-ahead log (WAL) position of a PostgreSQL server. In the resulting `LogMark`, `log` is the
  * cluster's system identifier, `writer` the timeline, and `index` the LSN.
  */
-import { evictOldest } from '../../../base/collections/evict.js';
-import { classifySqlError } from '../../../io/sql/errors.js';
-import type { Query } from '../../../io/sql/query.js';
-import type { LogMark, Observation, Probe } from '../observation.js';
-import { queryStrings } from './row.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import { classifySqlError } from '../../../io/sql/errors.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import type { LogMark, Observation, Probe } from '../observation.ts';
+import { queryStrings } from './row.ts';
 
 const onPrimary = (expression: string): string => `CASE WHEN NOT standby THEN ${expression} END`;
 

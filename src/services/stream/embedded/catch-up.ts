@@ -2,15 +2,15 @@
  * Copies missing record files from other members. A snapshot lists the files without containing them, so a member that
  * restores one must fetch the ranges that it lacks.
  */
-import { isBytes, joinBytes } from '../../../base/core/bytes.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Report } from '../../../base/core/report.js';
-import { findDamage, type FrameRange, type RecordFile } from '../../../io/driver/record-files.js';
-import type { Disk } from './disk.js';
-import { SEGMENT_NAME } from './partition.js';
-import type { StreamsState } from './state.js';
+import { isBytes, joinBytes } from '../../../base/core/bytes.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { findDamage, type FrameRange, type RecordFile } from '../../../io/driver/record-files.ts';
+import type { Disk } from './disk.ts';
+import { SEGMENT_NAME } from './partition.ts';
+import type { StreamsState } from './state.ts';
 
 /** The maximum size of a file chunk. It is small enough not to delay heartbeats. */
 const CHUNK_BYTES = 256 * 1024;

@@ -1,14 +1,14 @@
 /** Protects the members of an embedded stream cluster from running out of disk space. */
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { seeRecoveryGuide } from '../../../replication/log/log-errors.js';
-import type { DiskUsage } from '../../../replication/log/node-internals.js';
-import { parseCapacity } from '../../../replication/state/capacity.js';
-import type { Peers } from '../../../replication/state/peers.js';
-import { streamFull } from '../errors.js';
-import type { StreamsMachine } from './machine.js';
-import { recordCountOf, type AppendChange } from './protocol.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { seeRecoveryGuide } from '../../../replication/log/log-errors.ts';
+import type { DiskUsage } from '../../../replication/log/node-internals.ts';
+import { parseCapacity } from '../../../replication/state/capacity.ts';
+import type { Peers } from '../../../replication/state/peers.ts';
+import { streamFull } from '../errors.ts';
+import type { StreamsMachine } from './machine.ts';
+import { recordCountOf, type AppendChange } from './protocol.ts';
 
 /** A tenth of the disk, up to this limit, is left free as a margin for the writes of other components. */
 const MAX_MARGIN_BYTES = 256 * 1024 ** 2;

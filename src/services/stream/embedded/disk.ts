@@ -2,16 +2,16 @@
  * Buffered, ordered access to the files in which an embedded member stores stream records. A frame is the on-disk form
  * of one record.
  */
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import {
   checksum,
   decodeManifest,
   encodeManifest,
   manifestName,
   type RecordFile,
-} from '../../../io/driver/record-files.js';
-import type { SegmentFiles } from './files.js';
-import { Frame, viewOf } from './frames.js';
+} from '../../../io/driver/record-files.ts';
+import type { SegmentFiles } from './files.ts';
+import { Frame, viewOf } from './frames.ts';
 
 /** The suffix of every file name. Journal backups include files with this suffix. */
 export const SUFFIX = '.records';

@@ -1,22 +1,22 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { backOffUntilWoken, retryTemporary, writeObserved } from '../../../base/waiting/index.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { CALL, withAttempts, type AttemptOptions, type RetriedCall } from '../../../replication/sessions/attempts.js';
-import { isWorthRepeating } from '../../../replication/sessions/retrying-call.js';
-import type { AskOptions } from '../../../replication/sessions/leader-route.js';
-import type { ClientSettings, WithPayloadLimit } from '../../../replication/state/client.js';
-import type { CoordinationStore } from '../../coordination/store.js';
-import { ATTEMPT_MS } from '../../engine-client/link.js';
-import * as Engine from '../engine.js';
-import { refusalOf } from '../errors.js';
-import { customIdDigest } from '../given-ids.js';
-import { storeGroups } from '../groups/store-groups.js';
-import { decodeFrames, encodeDigests, encodeRecords } from './frames.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { backOffUntilWoken, retryTemporary, writeObserved } from '../../../base/waiting/index.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { CALL, withAttempts, type AttemptOptions, type RetriedCall } from '../../../replication/sessions/attempts.ts';
+import { isWorthRepeating } from '../../../replication/sessions/retrying-call.ts';
+import type { AskOptions } from '../../../replication/sessions/leader-route.ts';
+import type { ClientSettings, WithPayloadLimit } from '../../../replication/state/client.ts';
+import type { CoordinationStore } from '../../coordination/store.ts';
+import { ATTEMPT_MS } from '../../engine-client/link.ts';
+import * as Engine from '../engine.ts';
+import { refusalOf } from '../errors.ts';
+import { customIdDigest } from '../given-ids.ts';
+import { storeGroups } from '../groups/store-groups.ts';
+import { decodeFrames, encodeDigests, encodeRecords } from './frames.ts';
 import {
   WATCH_MS,
   type KeyPage,
@@ -25,7 +25,7 @@ import {
   type AppendOutcome,
   type Page,
   type StreamsRequest,
-} from './protocol.js';
+} from './protocol.ts';
 
 type EngineResult<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readKey'> = ReturnType<
   Engine.StreamEngine[Name]

@@ -1,9 +1,9 @@
-import { decodeText, encodeText } from '../../../base/codec/utf8.js';
-import { allocateBytes, isBytes, joinBytes } from '../../../base/core/bytes.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import { wordAt } from '../../../base/hashing/mix.js';
-import { BODY_SEED, checksum, hasValidChecksum } from '../../../io/driver/record-files.js';
-import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
+import { decodeText, encodeText } from '../../../base/codec/utf8.ts';
+import { allocateBytes, isBytes, joinBytes } from '../../../base/core/bytes.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { wordAt } from '../../../base/hashing/mix.ts';
+import { BODY_SEED, checksum, hasValidChecksum } from '../../../io/driver/record-files.ts';
+import { recordBytes, type NewRecord, type StoredRecord } from '../engine.ts';
 
 /*
  * The on-disk format of stream records. Each record is stored as a frame, which has a head and a body. Numbers are

@@ -5,12 +5,12 @@
  * remembered for longer, in a second table. Only the leader consults that table, before it proposes the command. All
  * members therefore store the same records, even if some run a release that lacks the table.
  */
-import { joinBytes } from '../../../base/core/bytes.js';
-import { DEDUPE_WINDOW_MS } from '../engine.js';
-import { encodeDigests, encodedRecord } from './frames.js';
-import type { AppendChange, AppendOutcome } from './protocol.js';
-import { splitAppends, type StreamsState } from './state.js';
-import type { Digest } from './tables.js';
+import { joinBytes } from '../../../base/core/bytes.ts';
+import { DEDUPE_WINDOW_MS } from '../engine.ts';
+import { encodeDigests, encodedRecord } from './frames.ts';
+import type { AppendChange, AppendOutcome } from './protocol.ts';
+import { splitAppends, type StreamsState } from './state.ts';
+import type { Digest } from './tables.ts';
 
 /**
  * Whether the applied state is recent enough to find the duplicates in a command stamped with `time`.

@@ -2,18 +2,18 @@
  * The replicated state machine of embedded streams. Records live in files outside the snapshot, so after a restart or a
  * snapshot install it first reconciles the files with the state, and fetches missing ranges from other members.
  */
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { RecordFile } from '../../../io/driver/record-files.js';
-import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.js';
-import { encodeCount, SnapshotReader } from '../../../replication/sessions/snapshot-reader.js';
-import { findGaps, parseChunkRequest, type FileGap, type FileSources } from './catch-up.js';
-import type { Cryptography } from './data-keys.js';
-import { Disk } from './disk.js';
-import type { SegmentFiles } from './files.js';
-import { decodeStored, encodeStored, isCommand, type Command } from './protocol.js';
-import { Repairs } from './repairs.js';
-import { StreamsState, type Erasure, type SavedState } from './state.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { RecordFile } from '../../../io/driver/record-files.ts';
+import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.ts';
+import { encodeCount, SnapshotReader } from '../../../replication/sessions/snapshot-reader.ts';
+import { findGaps, parseChunkRequest, type FileGap, type FileSources } from './catch-up.ts';
+import type { Cryptography } from './data-keys.ts';
+import { Disk } from './disk.ts';
+import type { SegmentFiles } from './files.ts';
+import { decodeStored, encodeStored, isCommand, type Command } from './protocol.ts';
+import { Repairs } from './repairs.ts';
+import { StreamsState, type Erasure, type SavedState } from './state.ts';
 
 /** The maximum size of a snapshot chunk. */
 const CHUNK_BYTES = 256 * 1024;

@@ -1,10 +1,10 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { reporter, warn } from '../../../base/core/report.js';
-import { sleepInBackground } from '../../../base/waiting/index.js';
-import { isWorthRepeating } from '../../../replication/sessions/retrying-call.js';
-import type { StreamsRequest } from './protocol.js';
-import { maxPartitionBytes, type StoredStream, type StreamsState } from './state.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { reporter, warn } from '../../../base/core/report.ts';
+import { sleepInBackground } from '../../../base/waiting/index.ts';
+import { isWorthRepeating } from '../../../replication/sessions/retrying-call.ts';
+import type { StreamsRequest } from './protocol.ts';
+import { maxPartitionBytes, type StoredStream, type StreamsState } from './state.ts';
 
 /** The interval between maintenance rounds, in milliseconds. */
 export const MAINTENANCE_INTERVAL_MS = 5000;

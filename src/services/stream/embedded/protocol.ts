@@ -2,15 +2,15 @@
  * The requests that clients send to the leader of embedded streams, and the commands that it writes to the Raft log. In
  * both, the field `$stream` names the operation.
  */
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { isBytes, joinBytes } from '../../../base/core/bytes.js';
-import { MalformedError, QuorateError } from '../../../base/core/errors.js';
-import type { WithPayloadLimit } from '../../../replication/state/client.js';
-import { MAX_PARTITIONS, type StreamDefinition } from '../engine.js';
-import type { Refusal } from '../errors.js';
-import type { Nonces } from './data-keys.js';
-import { isIntact, locateRecords } from './frames.js';
-import type { RecordLocation } from './partition.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { isBytes, joinBytes } from '../../../base/core/bytes.ts';
+import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import type { WithPayloadLimit } from '../../../replication/state/client.ts';
+import { MAX_PARTITIONS, type StreamDefinition } from '../engine.ts';
+import type { Refusal } from '../errors.ts';
+import type { Nonces } from './data-keys.ts';
+import { isIntact, locateRecords } from './frames.ts';
+import type { RecordLocation } from './partition.ts';
 
 /** Identifies a stream. */
 export interface StreamRef {

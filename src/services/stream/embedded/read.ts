@@ -2,15 +2,15 @@
  * Reads records from an embedded partition's files. A frame is the stored form of a record. An offset counts records,
  * and a position counts bytes.
  */
-import { evictOldest } from '../../../base/collections/evict.js';
-import { joinBytes } from '../../../base/core/bytes.js';
-import { MAX_PAGE_BYTES, MAX_RECORDS, type StreamInfo } from '../engine.js';
-import { keyErased, trimmed } from '../errors.js';
-import type { Cipher } from './data-keys.js';
-import { headBytes, SKIP_INTERVAL, type Frame } from './frames.js';
-import { DamageError, type RecordLocation, type Partition } from './partition.js';
-import type { KeyPage, Page } from './protocol.js';
-import { cipherGroup, digestOfKey, partitionOf, maxPartitionBytes, type StoredStream } from './state.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import { joinBytes } from '../../../base/core/bytes.ts';
+import { MAX_PAGE_BYTES, MAX_RECORDS, type StreamInfo } from '../engine.ts';
+import { keyErased, trimmed } from '../errors.ts';
+import type { Cipher } from './data-keys.ts';
+import { headBytes, SKIP_INTERVAL, type Frame } from './frames.ts';
+import { DamageError, type RecordLocation, type Partition } from './partition.ts';
+import type { KeyPage, Page } from './protocol.ts';
+import { cipherGroup, digestOfKey, partitionOf, maxPartitionBytes, type StoredStream } from './state.ts';
 
 /** The maximum number of cached offset-to-file-position entries per partition. */
 const MAX_BOOKMARKS = 64;

@@ -2,16 +2,16 @@
  * Detects and repairs damage in an embedded member's record files. A background scan verifies checksums, and each
  * repair round asks the other members for the damaged ranges.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { backOffMs, deferred, sleepInBackground, WakeablePause, type Deferred } from '../../../base/waiting/index.js';
-import { findDamage, type FrameRange, type ReadFile, type RecordFile } from '../../../io/driver/record-files.js';
-import type { MemberProblem } from '../../../replication/log/problems.js';
-import { BACK_OFF } from '../../engine-client/link.js';
-import { FetchRound, type FileGap, type FileSources } from './catch-up.js';
-import type { Disk } from './disk.js';
-import { DamageError, type Partition } from './partition.js';
-import type { StreamsState } from './state.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { backOffMs, deferred, sleepInBackground, WakeablePause, type Deferred } from '../../../base/waiting/index.ts';
+import { findDamage, type FrameRange, type ReadFile, type RecordFile } from '../../../io/driver/record-files.ts';
+import type { MemberProblem } from '../../../replication/log/problems.ts';
+import { BACK_OFF } from '../../engine-client/link.ts';
+import { FetchRound, type FileGap, type FileSources } from './catch-up.ts';
+import type { Disk } from './disk.ts';
+import { DamageError, type Partition } from './partition.ts';
+import type { StreamsState } from './state.ts';
 
 /** The number of failed repair rounds before a file counts as lost. This gives the other members time to start. */
 const GRACE_ROUNDS = 6;

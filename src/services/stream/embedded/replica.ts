@@ -1,43 +1,43 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { reporter } from '../../../base/core/report.js';
-import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { groupChannelName, advisedPayloadBytes } from '../../../io/driver/group.js';
-import { ChannelRequests } from '../../../io/requests/request.js';
-import { restrictToOwnCluster } from '../../../replication/log/cluster-requests.js';
-import { NotLeaderError } from '../../../replication/log/log-errors.js';
-import { onNodeFailure } from '../../../replication/log/node-failure.js';
-import { internalsOf } from '../../../replication/log/node-internals.js';
-import { RaftNode } from '../../../replication/raft/node.js';
-import { capacityOf } from '../../../replication/state/capacity.js';
-import { CLIENT_KEYS, openClient } from '../../../replication/state/client.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { reporter } from '../../../base/core/report.ts';
+import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { groupChannelName, advisedPayloadBytes } from '../../../io/driver/group.ts';
+import { ChannelRequests } from '../../../io/requests/request.ts';
+import { restrictToOwnCluster } from '../../../replication/log/cluster-requests.ts';
+import { NotLeaderError } from '../../../replication/log/log-errors.ts';
+import { onNodeFailure } from '../../../replication/log/node-failure.ts';
+import { internalsOf } from '../../../replication/log/node-internals.ts';
+import { RaftNode } from '../../../replication/raft/node.ts';
+import { capacityOf } from '../../../replication/state/capacity.ts';
+import { CLIENT_KEYS, openClient } from '../../../replication/state/client.ts';
 import type {
   ClientOptions,
   StateClient,
   WithRouteSignal,
   WithPayloadLimit,
-} from '../../../replication/state/client.js';
-import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
-import type { CollectionMachine } from '../../../replication/state/machine.js';
-import { membersLacking, type Peers } from '../../../replication/state/peers.js';
-import { LOG_REPLICA_KEYS, openReplicaOn, REPLICA_KEYS, tuningOf } from '../../../replication/state/replica.js';
-import type { NodeParts, Replica, ReplicaOptions } from '../../../replication/state/replica.js';
-import type { OnRequest } from '../../../replication/state/service.js';
-import { toStoreClient } from '../../coordination/embedded/client.js';
-import { openStoreMember, type StoreSettings, type WithoutState } from '../../coordination/embedded/replica.js';
-import { storeState } from '../../coordination/embedded/state.js';
-import { ATTEMPT_MS, LINK_KEYS } from '../../engine-client/link.js';
-import { createOperatorView } from '../../engine-client/member.js';
-import { Streams, type StreamsOptions } from '../streams.js';
-import type { FileSources } from './catch-up.js';
-import type { Cryptography } from './data-keys.js';
-import { DiskGuard } from './disk-guard.js';
-import { EmbeddedEngine, type StreamsAccess } from './engine.js';
-import type { SegmentFiles } from './files.js';
-import { StreamsMachine } from './machine.js';
-import { isStreamsRequest, FORMAT_2_FEATURE, parseRequest } from './protocol.js';
-import { StreamsService } from './service.js';
-import { runMaintenance, type StreamMaintenanceDeps } from './maintenance.js';
+} from '../../../replication/state/client.ts';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
+import type { CollectionMachine } from '../../../replication/state/machine.ts';
+import { membersLacking, type Peers } from '../../../replication/state/peers.ts';
+import { LOG_REPLICA_KEYS, openReplicaOn, REPLICA_KEYS, tuningOf } from '../../../replication/state/replica.ts';
+import type { NodeParts, Replica, ReplicaOptions } from '../../../replication/state/replica.ts';
+import type { OnRequest } from '../../../replication/state/service.ts';
+import { toStoreClient } from '../../coordination/embedded/client.ts';
+import { openStoreMember, type StoreSettings, type WithoutState } from '../../coordination/embedded/replica.ts';
+import { storeState } from '../../coordination/embedded/state.ts';
+import { ATTEMPT_MS, LINK_KEYS } from '../../engine-client/link.ts';
+import { createOperatorView } from '../../engine-client/member.ts';
+import { Streams, type StreamsOptions } from '../streams.ts';
+import type { FileSources } from './catch-up.ts';
+import type { Cryptography } from './data-keys.ts';
+import { DiskGuard } from './disk-guard.ts';
+import { EmbeddedEngine, type StreamsAccess } from './engine.ts';
+import type { SegmentFiles } from './files.ts';
+import { StreamsMachine } from './machine.ts';
+import { isStreamsRequest, FORMAT_2_FEATURE, parseRequest } from './protocol.ts';
+import { StreamsService } from './service.ts';
+import { runMaintenance, type StreamMaintenanceDeps } from './maintenance.ts';
 
 /** The Raft group name for streams. It lets another replicated state share the transport and journal. */
 export const GROUP = 'streams';

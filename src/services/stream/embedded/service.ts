@@ -1,19 +1,19 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { unlessAborted, WakeablePause } from '../../../base/waiting/index.js';
-import { NotLeaderError } from '../../../replication/log/log-errors.js';
-import type { ReplicatedLog } from '../../../replication/log/replicated-log.js';
-import { MAX_STREAMS, type StreamDefinition, type StreamInfo } from '../engine.js';
-import { streamFull } from '../errors.js';
-import { canCreateStream } from '../stream-count.js';
-import type { FetchRound } from './catch-up.js';
-import type { DiskGuard } from './disk-guard.js';
-import { canFindDuplicates, withOriginalVersions, withoutDuplicates } from './late-repeats.js';
-import type { StreamsMachine } from './machine.js';
-import { DamageError, type RecordLocation, type Partition } from './partition.js';
-import { recordCountOf, encodeStored, WATCH_MS } from './protocol.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { unlessAborted, WakeablePause } from '../../../base/waiting/index.ts';
+import { NotLeaderError } from '../../../replication/log/log-errors.ts';
+import type { ReplicatedLog } from '../../../replication/log/replicated-log.ts';
+import { MAX_STREAMS, type StreamDefinition, type StreamInfo } from '../engine.ts';
+import { streamFull } from '../errors.ts';
+import { canCreateStream } from '../stream-count.ts';
+import type { FetchRound } from './catch-up.ts';
+import type { DiskGuard } from './disk-guard.ts';
+import { canFindDuplicates, withOriginalVersions, withoutDuplicates } from './late-repeats.ts';
+import type { StreamsMachine } from './machine.ts';
+import { DamageError, type RecordLocation, type Partition } from './partition.ts';
+import { recordCountOf, encodeStored, WATCH_MS } from './protocol.ts';
 import type {
   AppendChange,
   AppendOutcome,
@@ -26,10 +26,10 @@ import type {
   StreamRef,
   StreamsRequest,
   CommandStamp,
-} from './protocol.js';
-import { createDecrypt, findFirstRetained, readKey, readPage } from './read.js';
-import { REMEDY } from './repairs.js';
-import { partitionOf, withLimits } from './state.js';
+} from './protocol.ts';
+import { createDecrypt, findFirstRetained, readKey, readPage } from './read.ts';
+import { REMEDY } from './repairs.ts';
+import { partitionOf, withLimits } from './state.ts';
 
 /** The dependencies of a {@link StreamsService}. */
 export interface StreamsServiceDeps {

@@ -5,20 +5,20 @@
  * `open` that counts dead-letter streams against a separate limit. Custom record ids, which the user supplies,
  * are deduplicated over a longer window than generated ids.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { decoder } from '../../../base/core/utf8.js';
-import { bytesOf, hashKey32 } from '../../../base/hashing/key.js';
-import type { RecordFile } from '../../../io/driver/record-files.js';
-import * as Engine from '../engine.js';
-import { keyErased, streamDeleted, streamFull, versionConflict } from '../errors.js';
-import { CUSTOM_ID_WINDOW_MS, customIdWindowMs } from '../given-ids.js';
-import { canCreateStream, tooManyStreams } from '../stream-count.js';
-import { DataKeys, type Cryptography, type DataKey, type Nonces } from './data-keys.js';
-import type { Disk } from './disk.js';
-import { digestAt, encryptedBody, locateRecords, type KeyLinks, type RecordOffsets } from './frames.js';
-import { Partition, type SavedPartition } from './partition.js';
-import type { AppendChange, Command, StreamRef, AppendOutcome, CommandStamp } from './protocol.js';
-import { digestOf, RecentRecordIds, NEW_KEY, type Digest, type GenerationSpan } from './tables.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { decoder } from '../../../base/core/utf8.ts';
+import { bytesOf, hashKey32 } from '../../../base/hashing/key.ts';
+import type { RecordFile } from '../../../io/driver/record-files.ts';
+import * as Engine from '../engine.ts';
+import { keyErased, streamDeleted, streamFull, versionConflict } from '../errors.ts';
+import { CUSTOM_ID_WINDOW_MS, customIdWindowMs } from '../given-ids.ts';
+import { canCreateStream, tooManyStreams } from '../stream-count.ts';
+import { DataKeys, type Cryptography, type DataKey, type Nonces } from './data-keys.ts';
+import type { Disk } from './disk.ts';
+import { digestAt, encryptedBody, locateRecords, type KeyLinks, type RecordOffsets } from './frames.ts';
+import { Partition, type SavedPartition } from './partition.ts';
+import type { AppendChange, Command, StreamRef, AppendOutcome, CommandStamp } from './protocol.ts';
+import { digestOf, RecentRecordIds, NEW_KEY, type Digest, type GenerationSpan } from './tables.ts';
 
 /** A stream in a member's state. */
 export interface StoredStream {

@@ -2,9 +2,9 @@
  * Compact hash tables for embedded streams: recent record ids for deduplication, and the keys of versioned streams.
  * They live in typed arrays, which snapshots store as they are.
  */
-import { mix32 } from '../../../base/hashing/mix.js';
-import { DEDUPE_WINDOW_MS } from '../engine.js';
-import { SKIP_INTERVAL, type KeyLinks } from './frames.js';
+import { mix32 } from '../../../base/hashing/mix.ts';
+import { DEDUPE_WINDOW_MS } from '../engine.ts';
+import { SKIP_INTERVAL, type KeyLinks } from './frames.ts';
 
 /** A 96-bit hash of an id or a key. */
 export type Digest = readonly [number, number, number];

@@ -1,23 +1,23 @@
-import { rememberData } from '../../../base/core/copy-data.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { StandardSchema } from '../../../base/core/standard-schema.js';
-import { backOffMs, checkSignal, KeyedMutex, sleep, withTimeout } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { DriverQuery } from '../../../io/sql/query.js';
-import { signalOf } from '../../coordination/waits.js';
-import { checkLabel } from '../../engine-client/strings.js';
-import type { AppendResult } from '../appender.js';
-import { DEDUPE_WINDOW_MS, type InTransaction } from '../engine.js';
-import type { Log } from '../log.js';
-import type { Position } from '../position.js';
-import { queryOf } from '../read.js';
-import { checkHeaders, parseData, toNewRecord } from '../record.js';
-import type { Stream } from '../stream.js';
-import { partsOf } from './checks.js';
-import { COMMAND_ID, Histories, type LoadedKey } from './histories.js';
-import { Snapshots, type SnapshotOptions } from './snapshots.js';
+import { rememberData } from '../../../base/core/copy-data.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { StandardSchema } from '../../../base/core/standard-schema.ts';
+import { backOffMs, checkSignal, KeyedMutex, sleep, withTimeout } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { DriverQuery } from '../../../io/sql/query.ts';
+import { signalOf } from '../../coordination/waits.ts';
+import { checkLabel } from '../../engine-client/strings.ts';
+import type { AppendResult } from '../appender.ts';
+import { DEDUPE_WINDOW_MS, type InTransaction } from '../engine.ts';
+import type { Log } from '../log.ts';
+import type { Position } from '../position.ts';
+import { queryOf } from '../read.ts';
+import { checkHeaders, parseData, toNewRecord } from '../record.ts';
+import type { Stream } from '../stream.ts';
+import { partsOf } from './checks.ts';
+import { COMMAND_ID, Histories, type LoadedKey } from './histories.ts';
+import { Snapshots, type SnapshotOptions } from './snapshots.ts';
 
 /**
  * Options of {@link Aggregate}.

@@ -2,14 +2,14 @@
  * Run-time checks that catch common mistakes in the `initial` and `evolve` callbacks and the streams given to
  * aggregates and projections.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { isNativePromise } from '../../../base/core/realms.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
-import { checkSync, isGenerator, tryOrUndefined } from '../../../base/core/callback-results.js';
-import type { Log } from '../log.js';
-import type { Offsets } from '../position.js';
-import type { Stream, StreamParts } from '../stream.js';
-import { serializeState } from './state-text.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { isNativePromise } from '../../../base/core/realms.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { checkSync, isGenerator, tryOrUndefined } from '../../../base/core/callback-results.ts';
+import type { Log } from '../log.ts';
+import type { Offsets } from '../position.ts';
+import type { Stream, StreamParts } from '../stream.ts';
+import { serializeState } from './state-text.ts';
 
 const SHARED_STATE_WARNING =
   'the results of initial share an object that was changed, so keys get the state of other keys; return structuredClone(state)';

@@ -1,17 +1,17 @@
 /** Loads the state of an event-sourced aggregate by replaying a key's events on top of its latest snapshot. */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { checkFunction } from '../../../base/core/options.js';
-import type { StandardSchema } from '../../../base/core/standard-schema.js';
-import type { DriverQuery } from '../../../io/sql/query.js';
-import { afterCommit } from '../../../io/sql/statements.js';
-import { mayReuseIds } from '../appender.js';
-import type { InTransaction, StreamInfo } from '../engine.js';
-import type { Log } from '../log.js';
-import { toPosition, type Position } from '../position.js';
-import { readKey } from '../read.js';
-import type { StreamRecord } from '../record.js';
-import { checkedInitial, checkEvolved } from './checks.js';
-import type { History, Snapshot, Snapshots } from './snapshots.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { checkFunction } from '../../../base/core/options.ts';
+import type { StandardSchema } from '../../../base/core/standard-schema.ts';
+import type { DriverQuery } from '../../../io/sql/query.ts';
+import { afterCommit } from '../../../io/sql/statements.ts';
+import { mayReuseIds } from '../appender.ts';
+import type { InTransaction, StreamInfo } from '../engine.ts';
+import type { Log } from '../log.ts';
+import { toPosition, type Position } from '../position.ts';
+import { readKey } from '../read.ts';
+import type { StreamRecord } from '../record.ts';
+import { checkedInitial, checkEvolved } from './checks.ts';
+import type { History, Snapshot, Snapshots } from './snapshots.ts';
 
 /** The header with the id of the command that caused an event. */
 export const COMMAND_ID = 'command-id';

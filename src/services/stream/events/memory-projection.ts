@@ -1,18 +1,18 @@
-import { ClosedError } from '../../../base/core/errors.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkSync } from '../../../base/core/callback-results.js';
-import { reporter, createWarnOnce, type WarnOnce, type Report, type ReportOptions } from '../../../base/core/report.js';
-import type { StandardSchema } from '../../../base/core/standard-schema.js';
-import { checkSignal, deferred, unlessAborted, withAnySignal } from '../../../base/waiting/index.js';
-import { outsideTrace } from '../../../io/requests/traced.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { Cursor, type PartitionPage } from '../cursor.js';
-import { withWaitOptions, type GroupWaitOptions } from '../groups/group.js';
-import type { From, Log, OpenedStream } from '../log.js';
-import { checkPosition, positionPrefix, type Offsets, type Position } from '../position.js';
-import { checkRounding, parseRecord, toRecord, type StreamRecord } from '../record.js';
-import type { Stream, StreamParts } from '../stream.js';
-import { checkEvolved, partsOf, warnIfTrimmed } from './checks.js';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkSync } from '../../../base/core/callback-results.ts';
+import { reporter, createWarnOnce, type WarnOnce, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import type { StandardSchema } from '../../../base/core/standard-schema.ts';
+import { checkSignal, deferred, unlessAborted, withAnySignal } from '../../../base/waiting/index.ts';
+import { outsideTrace } from '../../../io/requests/traced.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { Cursor, type PartitionPage } from '../cursor.ts';
+import { withWaitOptions, type GroupWaitOptions } from '../groups/group.ts';
+import type { From, Log, OpenedStream } from '../log.ts';
+import { checkPosition, positionPrefix, type Offsets, type Position } from '../position.ts';
+import { checkRounding, parseRecord, toRecord, type StreamRecord } from '../record.ts';
+import type { Stream, StreamParts } from '../stream.ts';
+import { checkEvolved, partsOf, warnIfTrimmed } from './checks.ts';
 
 /**
  * Options of {@link openMemoryProjection}. If you omit `onError` and `log`, errors go to the `onError` or `log` of

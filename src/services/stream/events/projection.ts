@@ -1,33 +1,33 @@
-import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkHandler } from '../../../base/core/callback-results.js';
-import { asOneCall } from '../../../base/core/outcome.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { reporter } from '../../../base/core/report.js';
-import { checkSignal, retryForever, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
-import { outageOf } from '../../../io/client/outage.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { Database } from '../../../io/sql/database.js';
-import { signalOf } from '../../coordination/waits.js';
-import { BACK_OFF } from '../../engine-client/link.js';
-import type { StreamInfo } from '../engine.js';
-import { Consumer, type ConsumerStatus } from '../groups/consumer.js';
-import { Group, pollUntilFound, withWaitOptions, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
-import type { PositionTable } from '../groups/position-table.js';
-import { hasRolledBack, hasReached, readGroupProgress, type GroupRef } from '../groups/progress.js';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkHandler } from '../../../base/core/callback-results.ts';
+import { asOneCall } from '../../../base/core/outcome.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { reporter } from '../../../base/core/report.ts';
+import { checkSignal, retryForever, WakeablePause, withAnySignal } from '../../../base/waiting/index.ts';
+import { outageOf } from '../../../io/client/outage.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { signalOf } from '../../coordination/waits.ts';
+import { BACK_OFF } from '../../engine-client/link.ts';
+import type { StreamInfo } from '../engine.ts';
+import { Consumer, type ConsumerStatus } from '../groups/consumer.ts';
+import { Group, pollUntilFound, withWaitOptions, type GroupStatus, type GroupWaitOptions } from '../groups/group.ts';
+import type { PositionTable } from '../groups/position-table.ts';
+import { hasRolledBack, hasReached, readGroupProgress, type GroupRef } from '../groups/progress.ts';
 import {
   createPositionTable,
   type ConsumeOptions,
   type Delivery,
   type DeliveryIn,
   type GroupOptions,
-} from '../groups/rules.js';
-import type { Log } from '../log.js';
-import { checkPosition, type Position } from '../position.js';
-import type { StreamRecord } from '../record.js';
-import type { Stream } from '../stream.js';
-import { partsOf, warnIfTrimmed } from './checks.js';
-import { usableVersionsOf, ProjectionVersions, type StatusChangeRecord, type VersionStatuses } from './versions.js';
+} from '../groups/rules.ts';
+import type { Log } from '../log.ts';
+import { checkPosition, type Position } from '../position.ts';
+import type { StreamRecord } from '../record.ts';
+import type { Stream } from '../stream.ts';
+import { partsOf, warnIfTrimmed } from './checks.ts';
+import { usableVersionsOf, ProjectionVersions, type StatusChangeRecord, type VersionStatuses } from './versions.ts';
 
 /**
  * How long `run` waits at startup for its check of whether the user's database was restored from a backup, in

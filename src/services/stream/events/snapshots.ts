@@ -1,14 +1,14 @@
-import { crc32 } from '../../../base/core/crc32.js';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type Report } from '../../../base/core/report.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { withAnySignal, withTimeout } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { CoordinationStore } from '../../coordination/store.js';
-import type { Log } from '../log.js';
-import { StateCopy } from './state-copy.js';
-import { parseState, serializeState } from './state-text.js';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reporter, type Report } from '../../../base/core/report.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { withAnySignal, withTimeout } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { CoordinationStore } from '../../coordination/store.ts';
+import type { Log } from '../log.ts';
+import { StateCopy } from './state-copy.ts';
+import { parseState, serializeState } from './state-text.ts';
 
 /**
  * A store in which processes share snapshots. It may lose or evict them. Each method may return a promise. A `Map`

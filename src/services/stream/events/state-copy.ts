@@ -1,5 +1,5 @@
-import { dateAt } from '../../../base/core/system.js';
-import { kindOf } from './state-text.js';
+import { dateAt } from '../../../base/core/system.ts';
+import { kindOf } from './state-text.ts';
 
 /** The approximate memory overhead of an object. */
 const OBJECT_BYTES = 16;

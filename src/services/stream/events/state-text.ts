@@ -1,7 +1,7 @@
-import { NotEncodableError } from '../../../base/codec/encode-error.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { dateAt } from '../../../base/core/system.js';
-import { typeOf } from '../../../base/core/json-loss.js';
+import { NotEncodableError } from '../../../base/codec/encode-error.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { dateAt } from '../../../base/core/system.ts';
+import { typeOf } from '../../../base/core/json-loss.ts';
 
 /** A value that JSON represents exactly, or a type tag followed by the value's contents. */
 type Packed = null | boolean | number | string | [string, ...Packed[]];

@@ -1,8 +1,8 @@
-import { describeValue, QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkList, checkRecord } from '../../../base/core/options.js';
-import { isGenerator } from '../../../base/core/callback-results.js';
-import { isNativePromise } from '../../../base/core/realms.js';
-import { checkSchema, type SchemaResult, type StandardSchema } from '../../../base/core/standard-schema.js';
+import { describeValue, QuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkList, checkRecord } from '../../../base/core/options.ts';
+import { isGenerator } from '../../../base/core/callback-results.ts';
+import { isNativePromise } from '../../../base/core/realms.ts';
+import { checkSchema, type SchemaResult, type StandardSchema } from '../../../base/core/standard-schema.ts';
 
 /** An event that {@link upcasting} can read. */
 export interface VersionedEvent {

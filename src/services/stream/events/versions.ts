@@ -2,10 +2,10 @@
  * Tracks which versions of a projection are ready to read. Each status change is appended to an
  * internal stream, and every process replays that stream.
  */
-import { Appender } from '../appender.js';
-import type { StreamInfo } from '../engine.js';
-import { Log, type StreamLink } from '../log.js';
-import { toNewRecord } from '../record.js';
+import { Appender } from '../appender.ts';
+import type { StreamInfo } from '../engine.ts';
+import { Log, type StreamLink } from '../log.ts';
+import { toNewRecord } from '../record.ts';
 
 /**
  * A status change of one version of a projection. `ready` means that it has caught up with the stream, and `behind`

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
 
 /** How long batching stays restricted after a transaction conflict, in minutes. */
 const LIMIT_MINUTES = 10;

@@ -1,10 +1,10 @@
 /** Detects a poison record: one that crashes the consumer process that handles it. */
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { deferred, unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
-import type { RecordPage } from '../engine.js';
-import type { StreamLink } from '../log.js';
-import type { CommitMetadata } from './offset-committer.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { deferred, unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
+import type { RecordPage } from '../engine.ts';
+import type { StreamLink } from '../log.ts';
+import type { CommitMetadata } from './offset-committer.ts';
 
 /**
  * How many crashes it takes to suspect a poison record. A single crash proves little, since the process may have been

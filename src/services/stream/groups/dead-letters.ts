@@ -1,9 +1,9 @@
-import { reasonWithCauses } from '../../../base/core/reason.js';
-import { storableReason } from '../../../io/sql/table.js';
-import { storableStack } from '../../engine-client/stack.js';
-import { textOfData, withoutOriginals } from '../bytes.js';
-import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
-import type { Content, Format } from '../record.js';
+import { reasonWithCauses } from '../../../base/core/reason.ts';
+import { storableReason } from '../../../io/sql/table.ts';
+import { storableStack } from '../../engine-client/stack.ts';
+import { textOfData, withoutOriginals } from '../bytes.ts';
+import { recordBytes, type NewRecord, type StoredRecord } from '../engine.ts';
+import type { Content, Format } from '../record.ts';
 
 /** A record that a group stopped retrying, with its last error. */
 export interface DeadLetter<Data = unknown> {

@@ -2,16 +2,16 @@
  * Detects records that keep failing (stuck records). One stuck record per partition is published in the commit metadata
  * (`Assignment.note`), so that any process can show it in the group's status.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { byteLength } from '../../../base/core/utf8.js';
-import { sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
-import { storableReason } from '../../../io/sql/table.js';
-import { withoutLastFrame } from '../../engine-client/stack.js';
-import type { Assignment, GroupRequest, StoredGroup, StoredRecord } from '../engine.js';
-import { deadLetterCauseOf, type DeadLetterCause } from './dead-letters.js';
-import type { StuckRecord } from './group.js';
-import type { CommitMetadata } from './offset-committer.js';
-import type { FailureVerdict } from './record-processor.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { byteLength } from '../../../base/core/utf8.ts';
+import { sleepInBackground, withAnySignal } from '../../../base/waiting/index.ts';
+import { storableReason } from '../../../io/sql/table.ts';
+import { withoutLastFrame } from '../../engine-client/stack.ts';
+import type { Assignment, GroupRequest, StoredGroup, StoredRecord } from '../engine.ts';
+import { deadLetterCauseOf, type DeadLetterCause } from './dead-letters.ts';
+import type { StuckRecord } from './group.ts';
+import type { CommitMetadata } from './offset-committer.ts';
+import type { FailureVerdict } from './record-processor.ts';
 
 /** A record is stuck once it has failed this often, over at least this many milliseconds. */
 const [STUCK_ATTEMPTS, STUCK_MS] = [3, 30_000];

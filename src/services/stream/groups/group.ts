@@ -1,23 +1,23 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { asOneCall } from '../../../base/core/outcome.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { hashKey128 } from '../../../base/hashing/key.js';
-import { checkSignal, exponentialMs, sleep, withAnySignal, withTimeout } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { signalOf } from '../../coordination/waits.js';
-import { countBetween } from '../count.js';
-import { MAX_NAME_LENGTH, MAX_PAGE_BYTES, MAX_RECORDS } from '../engine.js';
-import { groupInUse } from '../errors.js';
-import type { Bounds, GroupEngine, StoredGroup, StoredRecord, StreamEngine, StreamInfo } from '../engine.js';
-import { checkFrom, type From, type Log } from '../log.js';
-import { checkPosition, type Offsets, type Position } from '../position.js';
-import type { Format } from '../record.js';
-import type { StreamParts } from '../stream.js';
-import { bytesWithoutStack, toDeadLetter, type DeadLetter } from './dead-letters.js';
-import { stuckRecordsOf } from './failure-tracker.js';
-import type { PositionTable } from './position-table.js';
-import { correctedStatus, hasReached, type GroupRef } from './progress.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { asOneCall } from '../../../base/core/outcome.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { hashKey128 } from '../../../base/hashing/key.ts';
+import { checkSignal, exponentialMs, sleep, withAnySignal, withTimeout } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { signalOf } from '../../coordination/waits.ts';
+import { countBetween } from '../count.ts';
+import { MAX_NAME_LENGTH, MAX_PAGE_BYTES, MAX_RECORDS } from '../engine.ts';
+import { groupInUse } from '../errors.ts';
+import type { Bounds, GroupEngine, StoredGroup, StoredRecord, StreamEngine, StreamInfo } from '../engine.ts';
+import { checkFrom, type From, type Log } from '../log.ts';
+import { checkPosition, type Offsets, type Position } from '../position.ts';
+import type { Format } from '../record.ts';
+import type { StreamParts } from '../stream.ts';
+import { bytesWithoutStack, toDeadLetter, type DeadLetter } from './dead-letters.ts';
+import { stuckRecordsOf } from './failure-tracker.ts';
+import type { PositionTable } from './position-table.ts';
+import { correctedStatus, hasReached, type GroupRef } from './progress.ts';
 
 /** The progress of a consumer group. */
 export interface GroupStatus {

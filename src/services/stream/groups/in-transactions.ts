@@ -2,21 +2,21 @@
  * Exactly-once consumption of one partition. The handler's writes and the new position commit in the same transaction
  * of the user's database. A run is one consumer's ownership of the partition.
  */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { causesOf } from '../../../base/core/reason.js';
-import { sleepInBackground } from '../../../base/waiting/index.js';
-import { classifySqlError } from '../../../io/sql/errors.js';
-import { handlerTransaction } from '../../../io/sql/handler-share.js';
-import type { Query } from '../../../io/sql/query.js';
-import { statementsOf } from '../../../io/sql/statements.js';
-import type { RecordPage, StoredRecord } from '../engine.js';
-import type { DeadLetterCause } from './dead-letters.js';
-import type { FailureVerdict } from './record-processor.js';
-import type { PartitionRun } from './partition-run.js';
-import type { PositionClaim, PositionTable } from './position-table.js';
-import { reconcile } from './reconcile.js';
-import type { DeadLetterReplayGuard } from './replay-guard.js';
-import { isInRange } from './resume.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { causesOf } from '../../../base/core/reason.ts';
+import { sleepInBackground } from '../../../base/waiting/index.ts';
+import { classifySqlError } from '../../../io/sql/errors.ts';
+import { handlerTransaction } from '../../../io/sql/handler-share.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { statementsOf } from '../../../io/sql/statements.ts';
+import type { RecordPage, StoredRecord } from '../engine.ts';
+import type { DeadLetterCause } from './dead-letters.ts';
+import type { FailureVerdict } from './record-processor.ts';
+import type { PartitionRun } from './partition-run.ts';
+import type { PositionClaim, PositionTable } from './position-table.ts';
+import { reconcile } from './reconcile.ts';
+import type { DeadLetterReplayGuard } from './replay-guard.ts';
+import { isInRange } from './resume.ts';
 
 /** The limits of one transaction's batch, in records and in milliseconds. */
 const [MAX_BATCH_RECORDS, MAX_BATCH_MS] = [100, 50];

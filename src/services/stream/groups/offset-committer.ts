@@ -2,10 +2,10 @@
  * Commits a consumer's offset for one partition to the stream engine. A consumer "with a database" keeps its
  * authoritative position in the user's database, and the engine's offset only mirrors it.
  */
-import { KeyedMutex } from '../../../base/waiting/index.js';
-import type { Assignment } from '../engine.js';
-import type { Fingerprint } from '../truncation-check.js';
-import type { StuckRecord } from './group.js';
+import { KeyedMutex } from '../../../base/waiting/index.ts';
+import type { Assignment } from '../engine.ts';
+import type { Fingerprint } from '../truncation-check.ts';
+import type { StuckRecord } from './group.ts';
 
 /** A half-open range of offsets: `[from, to)`. */
 export type OffsetRange = readonly [number, number];

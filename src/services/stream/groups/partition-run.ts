@@ -1,20 +1,20 @@
-import { countWhile } from '../../../base/collections/search.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { asInterruption, asRefusal, throwIfInterrupted } from '../../../base/core/interruption.js';
-import type { Report } from '../../../base/core/report.js';
-import { linkAbort, sleepInBackground, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
-import type { Query } from '../../../io/sql/query.js';
-import { Cursor } from '../cursor.js';
-import type { Assignment, GroupMember, RecordPage, StoredRecord, StreamInfo } from '../engine.js';
-import type { Log, OpenedStream } from '../log.js';
-import { fingerprintOf, type Fingerprint, type TruncationCheck } from '../truncation-check.js';
-import { CrashDetector } from './crash-detector.js';
-import type { DeadLetterCause, OriginalRecord } from './dead-letters.js';
-import { FailureTracker } from './failure-tracker.js';
-import { hasDeadLetter } from './group.js';
-import type { RecordProcessor } from './record-processor.js';
-import { OffsetCommitter } from './offset-committer.js';
+import { countWhile } from '../../../base/collections/search.ts';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.ts';
+import { asInterruption, asRefusal, throwIfInterrupted } from '../../../base/core/interruption.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { linkAbort, sleepInBackground, WakeablePause, withAnySignal } from '../../../base/waiting/index.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { Cursor } from '../cursor.ts';
+import type { Assignment, GroupMember, RecordPage, StoredRecord, StreamInfo } from '../engine.ts';
+import type { Log, OpenedStream } from '../log.ts';
+import { fingerprintOf, type Fingerprint, type TruncationCheck } from '../truncation-check.ts';
+import { CrashDetector } from './crash-detector.ts';
+import type { DeadLetterCause, OriginalRecord } from './dead-letters.ts';
+import { FailureTracker } from './failure-tracker.ts';
+import { hasDeadLetter } from './group.ts';
+import type { RecordProcessor } from './record-processor.ts';
+import { OffsetCommitter } from './offset-committer.ts';
 
 /** The log that a consumer reads: its stream, or its dead-letter stream. */
 export interface ConsumerSource {

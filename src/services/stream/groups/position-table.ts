@@ -1,25 +1,25 @@
 /**
  * The table in the user's database where exactly-once consumers store their positions, one row per group and partition.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { LogOptions } from '../../../base/core/report.js';
-import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.js';
-import { autocommitWrite } from '../../../io/sql/autocommit.js';
-import { locateAndPrepare } from '../../../io/sql/format.js';
-import type { Database, SqlDialect } from '../../../io/sql/database.js';
-import { scopeToCall } from '../../../io/sql/pool-share.js';
-import { withOwnTurns } from '../../../io/sql/sqlite-turns.js';
-import type { Query, Row } from '../../../io/sql/query.js';
-import { createTableSql } from '../../../io/sql/schema.js';
-import { statement } from '../../../io/sql/statement.js';
-import { checkDatabase, checkTable, columnTypes } from '../../../io/sql/table.js';
-import { textOf, textOrNull } from '../../../io/sql/template.js';
-import type { Assignment, StreamInfo } from '../engine.js';
-import type { Offsets } from '../position.js';
-import { SharedRequests } from '../shared-requests.js';
-import type { Fingerprint } from '../truncation-check.js';
-import type { CommitMetadata } from './offset-committer.js';
-import { newSeekOf, resume, type ResumePoint, type EnginePosition } from './resume.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { LogOptions } from '../../../base/core/report.ts';
+import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.ts';
+import { autocommitWrite } from '../../../io/sql/autocommit.ts';
+import { locateAndPrepare } from '../../../io/sql/format.ts';
+import type { Database, SqlDialect } from '../../../io/sql/database.ts';
+import { scopeToCall } from '../../../io/sql/pool-share.ts';
+import { withOwnTurns } from '../../../io/sql/sqlite-turns.ts';
+import type { Query, Row } from '../../../io/sql/query.ts';
+import { createTableSql } from '../../../io/sql/schema.ts';
+import { statement } from '../../../io/sql/statement.ts';
+import { checkDatabase, checkTable, columnTypes } from '../../../io/sql/table.ts';
+import { textOf, textOrNull } from '../../../io/sql/template.ts';
+import type { Assignment, StreamInfo } from '../engine.ts';
+import type { Offsets } from '../position.ts';
+import { SharedRequests } from '../shared-requests.ts';
+import type { Fingerprint } from '../truncation-check.ts';
+import type { CommitMetadata } from './offset-committer.ts';
+import { newSeekOf, resume, type ResumePoint, type EnginePosition } from './resume.ts';
 
 /**
  * The `owner` column packs two values: the owner's id, padded to this width, and then the fingerprint of the last

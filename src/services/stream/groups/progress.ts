@@ -5,12 +5,12 @@
  * copy. After a restore of that database the copy can be ahead, so it is checked against the database where possible.
  * `copies[partition]` is `true` for such a copy, and `undefined` if the offset is not from a commit.
  */
-import type { Cancel } from '../../../base/core/clock.js';
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import type { StoredGroup, StreamInfo } from '../engine.js';
-import type { Log, StreamLink } from '../log.js';
-import type { Offsets } from '../position.js';
-import type { PositionTable } from './position-table.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import type { StoredGroup, StreamInfo } from '../engine.ts';
+import type { Log, StreamLink } from '../log.ts';
+import type { Offsets } from '../position.ts';
+import type { PositionTable } from './position-table.ts';
 
 /** How long a status waits for the database of a consumer in this process, in milliseconds. */
 const STATUS_TIMEOUT_MS = 250;

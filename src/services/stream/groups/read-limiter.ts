@@ -1,6 +1,6 @@
-import { LinkedMap } from '../../../base/collections/linked-map.js';
-import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
-import { MAX_PAGE_BYTES, type StoredRecord } from '../engine.js';
+import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/index.ts';
+import { MAX_PAGE_BYTES, type StoredRecord } from '../engine.ts';
 
 /** A consumer's limits on concurrent page reads, and on the approximate memory of its unfinished pages. */
 const [MAX_READS, MAX_PENDING_BYTES] = [8, 16 * MAX_PAGE_BYTES];

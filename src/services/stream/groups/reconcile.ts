@@ -3,19 +3,19 @@
  * engine, flagged `isCopy`. This file brings the two back into agreement after either was restored from a backup
  * (decision 35). A run is one consumer's ownership of a partition.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { warn } from '../../../base/core/report.js';
-import { sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
-import type { StreamInfo } from '../engine.js';
-import type { Log } from '../log.js';
-import type { Offsets } from '../position.js';
-import { readDeadRange, pollUntilFound } from './group.js';
-import type { RecordProcessor } from './record-processor.js';
-import type { PartitionRun } from './partition-run.js';
-import { rowName, type PositionClaim, type PositionTable, type StoredOffset } from './position-table.js';
-import { hasRolledBack, pendingSeeks } from './progress.js';
-import { DeadLetterReplayGuard } from './replay-guard.js';
-import { newSeekOf, type ResumePoint } from './resume.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { warn } from '../../../base/core/report.ts';
+import { sleepInBackground, waitAtMost } from '../../../base/waiting/index.ts';
+import type { StreamInfo } from '../engine.ts';
+import type { Log } from '../log.ts';
+import type { Offsets } from '../position.ts';
+import { readDeadRange, pollUntilFound } from './group.ts';
+import type { RecordProcessor } from './record-processor.ts';
+import type { PartitionRun } from './partition-run.ts';
+import { rowName, type PositionClaim, type PositionTable, type StoredOffset } from './position-table.ts';
+import { hasRolledBack, pendingSeeks } from './progress.ts';
+import { DeadLetterReplayGuard } from './replay-guard.ts';
+import { newSeekOf, type ResumePoint } from './resume.ts';
 
 /** How long calls such as `waitFor` wait to read the offsets from the consumer's database, in milliseconds. */
 const READ_TIMEOUT_MS = 1000;

@@ -1,20 +1,20 @@
-import { evictOldest } from '../../../base/collections/evict.js';
-import { LinkedMap } from '../../../base/collections/linked-map.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { causesOf } from '../../../base/core/reason.js';
-import type { LogOptions, Report, WarnOnce } from '../../../base/core/report.js';
-import { unlessAborted, observeRetry } from '../../../base/waiting/index.js';
-import type { Runner } from '../../../base/waiting/runner.js';
-import { decideRetry } from '../../../base/waiting/retry-decision.js';
-import { trace } from '../../../io/requests/traced.js';
-import type { Query } from '../../../io/sql/query.js';
-import type { Appender } from '../appender.js';
-import { MAX_RECORDS, type NewRecord, type StoredRecord, type StreamInfo } from '../engine.js';
-import type { StreamLink } from '../log.js';
-import { positionPrefix } from '../position.js';
-import { checkRounding, parseRecord, toRecord, type Decoding, type StreamRecord } from '../record.js';
-import { handleChannel } from '../traced.js';
-import type { BatchLimiter } from './batch-limiter.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { causesOf } from '../../../base/core/reason.ts';
+import type { LogOptions, Report, WarnOnce } from '../../../base/core/report.ts';
+import { unlessAborted, observeRetry } from '../../../base/waiting/index.ts';
+import type { Runner } from '../../../base/waiting/runner.ts';
+import { decideRetry } from '../../../base/waiting/retry-decision.ts';
+import { trace } from '../../../io/requests/traced.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import type { Appender } from '../appender.ts';
+import { MAX_RECORDS, type NewRecord, type StoredRecord, type StreamInfo } from '../engine.ts';
+import type { StreamLink } from '../log.ts';
+import { positionPrefix } from '../position.ts';
+import { checkRounding, parseRecord, toRecord, type Decoding, type StreamRecord } from '../record.ts';
+import { handleChannel } from '../traced.ts';
+import type { BatchLimiter } from './batch-limiter.ts';
 import {
   deadLetterCauseOf,
   encodeDeadLetter,
@@ -22,9 +22,9 @@ import {
   withoutContent,
   type DeadLetterCause,
   type OriginalRecord,
-} from './dead-letters.js';
-import { ReadLimiter } from './read-limiter.js';
-import type { ConsumerRules, Delivery, FailedRecord } from './rules.js';
+} from './dead-letters.ts';
+import { ReadLimiter } from './read-limiter.ts';
+import type { ConsumerRules, Delivery, FailedRecord } from './rules.ts';
 
 /** The dependencies of a {@link RecordProcessor}. */
 interface ProcessorParts extends Decoding {

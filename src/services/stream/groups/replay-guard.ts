@@ -2,18 +2,18 @@
  * Keeps an exactly-once consumer from applying a record twice when it is both reread from the stream and replayed as a
  * dead letter.
  */
-import { autocommitWrite } from '../../../io/sql/autocommit.js';
-import { scopeToCall } from '../../../io/sql/pool-share.js';
-import type { Query, Row } from '../../../io/sql/query.js';
-import { statement } from '../../../io/sql/statement.js';
-import { textOf } from '../../../io/sql/template.js';
-import type { StreamInfo } from '../engine.js';
-import type { Log } from '../log.js';
-import type { Offsets } from '../position.js';
-import { fingerprintOf } from '../truncation-check.js';
-import { decodeDeadLetter, type OriginalRecord } from './dead-letters.js';
-import { findDeadRange } from './group.js';
-import { rowName, type PositionTable } from './position-table.js';
+import { autocommitWrite } from '../../../io/sql/autocommit.ts';
+import { scopeToCall } from '../../../io/sql/pool-share.ts';
+import type { Query, Row } from '../../../io/sql/query.ts';
+import { statement } from '../../../io/sql/statement.ts';
+import { textOf } from '../../../io/sql/template.ts';
+import type { StreamInfo } from '../engine.ts';
+import type { Log } from '../log.ts';
+import type { Offsets } from '../position.ts';
+import { fingerprintOf } from '../truncation-check.ts';
+import { decodeDeadLetter, type OriginalRecord } from './dead-letters.ts';
+import { findDeadRange } from './group.ts';
+import { rowName, type PositionTable } from './position-table.ts';
 
 /**
  * The width of the column `name`. Truncation may cut the offset off a long name, which is safe because the record's

@@ -2,8 +2,8 @@
  * Decides where an exactly-once consumer resumes a partition. It combines the position row in the user's database,
  * which may have been restored from a backup, with the offset and the last seek that the stream engine has.
  */
-import type { Assignment } from '../engine.js';
-import type { CommitMetadata, OffsetRange } from './offset-committer.js';
+import type { Assignment } from '../engine.ts';
+import type { CommitMetadata, OffsetRange } from './offset-committer.ts';
 
 /**
  * How many skipped ranges a partition remembers. If the database is restored, the records in older ranges are delivered

@@ -1,16 +1,16 @@
 /** The options of consumers, and their validation into `ConsumerRules`. */
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { LogOptions } from '../../../base/core/report.js';
-import type { BackOff } from '../../../base/waiting/index.js';
-import { checkMaxStuck } from '../../../base/waiting/runner.js';
-import type { Database } from '../../../io/sql/database.js';
-import type { Query } from '../../../io/sql/query.js';
-import { checkTtl } from '../../coordination/session.js';
-import { checkLabel } from '../../engine-client/strings.js';
-import { checkFrom, type From } from '../log.js';
-import { PositionTable } from './position-table.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { LogOptions } from '../../../base/core/report.ts';
+import type { BackOff } from '../../../base/waiting/index.ts';
+import { checkMaxStuck } from '../../../base/waiting/runner.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { checkTtl } from '../../coordination/session.ts';
+import { checkLabel } from '../../engine-client/strings.ts';
+import { checkFrom, type From } from '../log.ts';
+import { PositionTable } from './position-table.ts';
 
 /** The context that a handler gets with each record. */
 export interface Delivery {

@@ -2,20 +2,20 @@
  * Implements consumer groups on a coordination store. Partitions are assigned to members as shards. Each group has one
  * control record for pauses and seeks, and one position record per partition.
  */
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { asInterruption } from '../../../base/core/interruption.js';
-import { asOneCall } from '../../../base/core/outcome.js';
-import { deferred, linkAbort, onAbort, retryForever, withTimeout } from '../../../base/waiting/index.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { notHeldError } from '../../coordination/errors.js';
-import type { Entry } from '../../coordination/entry.js';
-import type { CoordinationStore } from '../../coordination/store.js';
-import { backgroundRetryOptions, retryCall } from '../../coordination/waits.js';
-import { ATTEMPT_MS } from '../../engine-client/link.js';
-import type { OwnedShard } from '../../shards/ownership.js';
-import { prefixOf, ShardView } from '../../shards/layout.js';
-import { joinShards, randomLabel } from '../../shards/shards.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { asInterruption } from '../../../base/core/interruption.ts';
+import { asOneCall } from '../../../base/core/outcome.ts';
+import { deferred, linkAbort, onAbort, retryForever, withTimeout } from '../../../base/waiting/index.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { notHeldError } from '../../coordination/errors.ts';
+import type { Entry } from '../../coordination/entry.ts';
+import type { CoordinationStore } from '../../coordination/store.ts';
+import { backgroundRetryOptions, retryCall } from '../../coordination/waits.ts';
+import { ATTEMPT_MS } from '../../engine-client/link.ts';
+import type { OwnedShard } from '../../shards/ownership.ts';
+import { prefixOf, ShardView } from '../../shards/layout.ts';
+import { joinShards, randomLabel } from '../../shards/shards.ts';
 import {
   MAX_STREAMS,
   type Assignment,
@@ -24,8 +24,8 @@ import {
   type GroupRequest,
   type StoredGroup,
   type StreamInfo,
-} from '../engine.js';
-import { groupInUse, isLossOfRecords } from '../errors.js';
+} from '../engine.ts';
+import { groupInUse, isLossOfRecords } from '../errors.ts';
 
 /**
  * A group's control record, with the pause and seeks that operators requested. Members watch it, and write it only when

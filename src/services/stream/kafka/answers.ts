@@ -1,8 +1,8 @@
-import type { QuorateError } from '../../../base/core/errors.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type NewRecord } from '../engine.js';
-import type { OutgoingMessage } from './cluster.js';
-import { findKafkaError, RECORD_REFUSED } from './errors.js';
+import type { QuorateError } from '../../../base/core/errors.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type NewRecord } from '../engine.ts';
+import type { OutgoingMessage } from './cluster.ts';
+import { findKafkaError, RECORD_REFUSED } from './errors.ts';
 
 /** One attempt to write appends to a topic. */
 export interface Delivery {

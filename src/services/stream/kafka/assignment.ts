@@ -2,7 +2,7 @@
  * Kafka's consumer protocol, as the default assigner of kafkajs speaks it. Members that use a kafkajs consumer share a
  * group with members that send these bytes themselves, so neither the name nor the format may change.
  */
-import { toKafkaValue } from './record.js';
+import { toKafkaValue } from './record.ts';
 
 const VERSION = [0, 0];
 const NO_USER_DATA = int32(0);

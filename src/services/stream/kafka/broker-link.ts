@@ -2,12 +2,12 @@
  * Private connections to single brokers. The pool of a kafkajs `Cluster` does not suit a group member: it shares one
  * socket between a blocking join and all other requests, and keeps that socket when the broker stops answering.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { unlessAborted, withTimeout } from '../../../base/waiting/index.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import type { KafkaClient } from './client.js';
-import { clusterOf, isWrapped } from './cluster.js';
-import type { FetchedOffsets, OffsetCommit } from './commits.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { unlessAborted, withTimeout } from '../../../base/waiting/index.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import type { KafkaClient } from './client.ts';
+import { clusterOf, isWrapped } from './cluster.ts';
+import type { FetchedOffsets, OffsetCommit } from './commits.ts';
 
 export interface Address {
   readonly host: string;

@@ -2,14 +2,14 @@
  * Connections to all brokers of a cluster, in place of the pool of kafkajs. That pool believes whichever broker it
  * happens to ask, waits for a frozen one, and keeps a socket that has stopped answering.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import { after, deferred, waitAtMost } from '../../../base/waiting/index.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import { ATTEMPT_MS } from '../../engine-client/link.js';
-import { BrokerLink, type Address, type BrokerFactory } from './broker-link.js';
-import type { Broker, Cluster, Metadata, ProducingBroker } from './cluster.js';
-import { findKafkaError, NO_TOPIC } from './errors.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { after, deferred, waitAtMost } from '../../../base/waiting/index.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import { ATTEMPT_MS } from '../../engine-client/link.ts';
+import { BrokerLink, type Address, type BrokerFactory } from './broker-link.ts';
+import type { Broker, Cluster, Metadata, ProducingBroker } from './cluster.ts';
+import { findKafkaError, NO_TOPIC } from './errors.ts';
 
 /** How long one broker has to answer a metadata request before the others are asked too. */
 const HEDGE_MS = 250;

@@ -1,14 +1,14 @@
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
-import { KeyedMutex } from '../../../base/waiting/index.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import type { Append } from '../engine.js';
-import { nextRequest, type Answers, type Delivery } from './answers.js';
-import type { KafkaProducer } from './client.js';
-import { connectClient, Connection } from './connection.js';
-import { ignoreKafkaError } from './errors.js';
-import type { Topics } from './topics.js';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { KeyedMutex } from '../../../base/waiting/index.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import type { Append } from '../engine.ts';
+import { nextRequest, type Answers, type Delivery } from './answers.ts';
+import type { KafkaProducer } from './client.ts';
+import { connectClient, Connection } from './connection.ts';
+import { ignoreKafkaError } from './errors.ts';
+import type { Topics } from './topics.ts';
 
 /**
  * Errors that mean no producer id is available: the cluster has no controller or is too old, or the user lacks

@@ -2,7 +2,7 @@
  * Access to the internal broker connections of kafkajs, so that a partition can be fetched without joining a consumer
  * group.
  */
-import type { KafkaClient, KafkaMessage, KafkaProducer } from './client.js';
+import type { KafkaClient, KafkaMessage, KafkaProducer } from './client.ts';
 
 /** A record as a broker sends it. Records in old message formats have no `batchContext`. */
 interface RawMessage extends KafkaMessage {

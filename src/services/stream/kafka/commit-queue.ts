@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { deferred, soon, WakeablePause, type Deferred } from '../../../base/waiting/index.js';
-import type { OffsetCommit } from './commits.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { deferred, soon, WakeablePause, type Deferred } from '../../../base/waiting/index.ts';
+import type { OffsetCommit } from './commits.ts';
 
 /** The time between two requests that only store progress, in milliseconds. */
 const PACE_MS = 50;

@@ -2,9 +2,9 @@
  * Reads and encodes a consumer group's Kafka offset commits. Quorate's own per-partition state is stored as JSON in
  * each commit's metadata.
  */
-import type { Assignment, StreamInfo } from '../engine.js';
-import type { KafkaAdmin } from './client.js';
-import { entryOf, type Topics } from './topics.js';
+import type { Assignment, StreamInfo } from '../engine.ts';
+import type { KafkaAdmin } from './client.ts';
+import { entryOf, type Topics } from './topics.ts';
 
 /**
  * The maximum length of the serialized `starts`. A broker accepts 4,096 characters of commit metadata by default, and

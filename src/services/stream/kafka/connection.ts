@@ -1,9 +1,9 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import { unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
-import { ATTEMPT_MS } from '../../engine-client/link.js';
-import type { KafkaConnection } from './client.js';
-import { fromKafka } from './errors.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
+import { ATTEMPT_MS } from '../../engine-client/link.ts';
+import type { KafkaConnection } from './client.ts';
+import { fromKafka } from './errors.ts';
 
 /** Connects a client, and leaves no socket open if that fails. */
 export async function connectClient<Client extends KafkaConnection>(client: Client): Promise<Client> {

@@ -1,8 +1,8 @@
-import { unavailableError } from '../../../io/client/errors.js';
-import { fetchOffsets, type FetchedOffsets, type OffsetCommit } from './commits.js';
-import { fromKafka } from './errors.js';
-import type { GroupSession, SessionContext } from './group-session.js';
-import { ConsumerSession } from './session.js';
+import { unavailableError } from '../../../io/client/errors.ts';
+import { fetchOffsets, type FetchedOffsets, type OffsetCommit } from './commits.ts';
+import { fromKafka } from './errors.ts';
+import type { GroupSession, SessionContext } from './group-session.ts';
+import { ConsumerSession } from './session.ts';
 
 /**
  * Takes part in a group through a paused kafkajs consumer, for clients that wrap it or hide their brokers. That

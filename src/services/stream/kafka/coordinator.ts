@@ -1,9 +1,9 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import { linkAbort, sleepInBackground, unlessAborted } from '../../../base/waiting/index.js';
-import { ATTEMPT_MS } from '../../engine-client/link.js';
-import { BrokerLink, type Address, type BrokerFactory, type GroupBroker } from './broker-link.js';
-import { findKafkaError } from './errors.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { linkAbort, sleepInBackground, unlessAborted } from '../../../base/waiting/index.ts';
+import { ATTEMPT_MS } from '../../engine-client/link.ts';
+import { BrokerLink, type Address, type BrokerFactory, type GroupBroker } from './broker-link.ts';
+import { findKafkaError } from './errors.ts';
 
 /** When each of several brokers is asked for the coordinator, in milliseconds, unless an earlier one has answered. */
 const LOOKUP_DELAYS_MS = [0, 250, 500];

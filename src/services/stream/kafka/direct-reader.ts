@@ -1,11 +1,11 @@
-import { holdProcessUntil } from '../../../base/waiting/index.js';
-import type { RecordPage, StreamInfo } from '../engine.js';
-import { committedMessagesOf, nextOffsetOf } from './cluster.js';
-import { findKafkaError } from './errors.js';
-import type { Leaders } from './leaders.js';
-import { checkInRange, firstPage, Reader } from './reader.js';
-import { isTombstone, toStored } from './record.js';
-import type { Topics } from './topics.js';
+import { holdProcessUntil } from '../../../base/waiting/index.ts';
+import type { RecordPage, StreamInfo } from '../engine.ts';
+import { committedMessagesOf, nextOffsetOf } from './cluster.ts';
+import { findKafkaError } from './errors.ts';
+import type { Leaders } from './leaders.ts';
+import { checkInRange, firstPage, Reader } from './reader.ts';
+import { isTombstone, toStored } from './record.ts';
+import type { Topics } from './topics.ts';
 
 /** Reads any partition of a stream from any offset. The methods are as in {@link Reader}. */
 export type PartitionReader = Pick<Reader, 'read' | 'forget'> & Partial<Pick<Reader, 'start' | 'close'>>;

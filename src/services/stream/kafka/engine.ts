@@ -1,20 +1,20 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import { after } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { BACK_OFF, LINK_KEYS } from '../../engine-client/link.js';
-import * as Engine from '../engine.js';
-import { trimmed } from '../errors.js';
-import { Streams, type StreamsOptions } from '../streams.js';
-import type { KafkaClient } from './client.js';
-import { createReader, type PartitionReader } from './direct-reader.js';
-import { GroupIds } from './group-ids.js';
-import { KafkaGroups } from './groups.js';
-import { partitionOf } from './record.js';
-import { Topics } from './topics.js';
-import { Writer } from './writer.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { after } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { BACK_OFF, LINK_KEYS } from '../../engine-client/link.ts';
+import * as Engine from '../engine.ts';
+import { trimmed } from '../errors.ts';
+import { Streams, type StreamsOptions } from '../streams.ts';
+import type { KafkaClient } from './client.ts';
+import { createReader, type PartitionReader } from './direct-reader.ts';
+import { GroupIds } from './group-ids.ts';
+import { KafkaGroups } from './groups.ts';
+import { partitionOf } from './record.ts';
+import { Topics } from './topics.ts';
+import { Writer } from './writer.ts';
 
 /** Options of {@link kafkaStreams}. */
 export interface KafkaStreamsOptions extends StreamsOptions {

@@ -1,8 +1,8 @@
-import type { ErrorCode } from '../../../base/core/error-table.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { causesOf, reasonOf } from '../../../base/core/reason.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import type { StreamInfo } from '../engine.js';
+import type { ErrorCode } from '../../../base/core/error-table.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { causesOf, reasonOf } from '../../../base/core/reason.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import type { StreamInfo } from '../engine.ts';
 
 /** A kafkajs error. For a call on several topics, groups or partitions, it contains a nested error for each. */
 interface KafkaError extends Error {

@@ -1,8 +1,8 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { deferred, exponentialMs, unlessAborted, WakeablePause } from '../../../base/waiting/index.js';
-import { MAX_PAGE_BYTES } from '../engine.js';
-import type { Broker, FetchedPartition } from './cluster.js';
-import { findKafkaError } from './errors.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { deferred, exponentialMs, unlessAborted, WakeablePause } from '../../../base/waiting/index.ts';
+import { MAX_PAGE_BYTES } from '../engine.ts';
+import type { Broker, FetchedPartition } from './cluster.ts';
+import { findKafkaError } from './errors.ts';
 
 /**
  * The initial long-poll timeout of a fetch. It is short, because a new read must wait until the pending fetch returns.

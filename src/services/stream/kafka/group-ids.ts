@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptions } from '../../../base/core/options.js';
-import { checkLabel } from '../../engine-client/strings.js';
-import type { StreamInfo } from '../engine.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptions } from '../../../base/core/options.ts';
+import { checkLabel } from '../../engine-client/strings.ts';
+import type { StreamInfo } from '../engine.ts';
 
 /** `STREAM.GROUP`. Group names have no dot, so no two pairs of stream and group give the same string. */
 const STREAM_AND_GROUP = /^([\w.-]+)\.([\w-]{1,48})$/;

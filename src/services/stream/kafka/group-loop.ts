@@ -1,18 +1,18 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { retryTemporary, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
-import { throttleReports } from '../../../io/client/errors.js';
-import { ATTEMPT_MS } from '../../engine-client/link.js';
-import { streamDeleted } from '../errors.js';
-import { assign, decodeAssignment, protocolOf } from './assignment.js';
-import type { BrokerFactory, GroupBroker } from './broker-link.js';
-import { CommitQueue } from './commit-queue.js';
-import type { FetchedOffsets, OffsetCommit } from './commits.js';
-import { Coordinator } from './coordinator.js';
-import { findKafkaError, fromKafka, ignoreKafkaError } from './errors.js';
-import { heartbeatMsOf, type GroupSession, type SessionContext } from './group-session.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { retryTemporary, waitAtMost, WakeablePause } from '../../../base/waiting/index.ts';
+import { throttleReports } from '../../../io/client/errors.ts';
+import { ATTEMPT_MS } from '../../engine-client/link.ts';
+import { streamDeleted } from '../errors.ts';
+import { assign, decodeAssignment, protocolOf } from './assignment.ts';
+import type { BrokerFactory, GroupBroker } from './broker-link.ts';
+import { CommitQueue } from './commit-queue.ts';
+import type { FetchedOffsets, OffsetCommit } from './commits.ts';
+import { Coordinator } from './coordinator.ts';
+import { findKafkaError, fromKafka, ignoreKafkaError } from './errors.ts';
+import { heartbeatMsOf, type GroupSession, type SessionContext } from './group-session.ts';
 
 /** The longest timeout that Kafka's protocol can express, in milliseconds. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;

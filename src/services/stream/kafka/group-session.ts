@@ -1,8 +1,8 @@
 /** The contract between a group member and the two ways of speaking Kafka's group protocol. */
-import type { RetryOptions } from '../../../base/waiting/index.js';
-import type { GroupMember, StreamInfo } from '../engine.js';
-import type { FetchedOffsets, OffsetCommit } from './commits.js';
-import type { Topics } from './topics.js';
+import type { RetryOptions } from '../../../base/waiting/index.ts';
+import type { GroupMember, StreamInfo } from '../engine.ts';
+import type { FetchedOffsets, OffsetCommit } from './commits.ts';
+import type { Topics } from './topics.ts';
 
 /** The group that a session joins, and the member that it informs. */
 export interface SessionContext {

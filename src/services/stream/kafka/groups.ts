@@ -1,18 +1,18 @@
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { systemRandomId } from '../../../base/core/system.js';
-import { sleep, sleepInBackground, withAnySignal, type RetryOptions } from '../../../base/waiting/index.js';
-import { unavailableError, nullOnError } from '../../../io/client/errors.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { MAX_STREAMS } from '../engine.js';
-import { groupInUse } from '../errors.js';
-import type { GroupEngine, GroupMember, GroupRequest, StoredGroup, StreamInfo } from '../engine.js';
-import type { KafkaAdmin } from './client.js';
-import { findKafkaError, ignoreKafkaError } from './errors.js';
-import type { GroupIds } from './group-ids.js';
-import { readCommits } from './commits.js';
-import { KafkaMembership } from './membership.js';
-import { MIN_TTL_MS } from './session.js';
-import type { Topics } from './topics.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { systemRandomId } from '../../../base/core/system.ts';
+import { sleep, sleepInBackground, withAnySignal, type RetryOptions } from '../../../base/waiting/index.ts';
+import { unavailableError, nullOnError } from '../../../io/client/errors.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { MAX_STREAMS } from '../engine.ts';
+import { groupInUse } from '../errors.ts';
+import type { GroupEngine, GroupMember, GroupRequest, StoredGroup, StreamInfo } from '../engine.ts';
+import type { KafkaAdmin } from './client.ts';
+import { findKafkaError, ignoreKafkaError } from './errors.ts';
+import type { GroupIds } from './group-ids.ts';
+import { readCommits } from './commits.ts';
+import { KafkaMembership } from './membership.ts';
+import { MIN_TTL_MS } from './session.ts';
+import type { Topics } from './topics.ts';
 
 /** How often a seek checks whether a rebalance has finished, in milliseconds. */
 const POLL_MS = 20;

@@ -1,13 +1,13 @@
-import { evictOldest } from '../../../base/collections/evict.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import { KeyedMutex, unlessAborted } from '../../../base/waiting/index.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import { MAX_PARTITIONS, MAX_STREAMS } from '../engine.js';
-import type { Cluster, FetchedPartition } from './cluster.js';
-import { disconnectAfter } from './connection.js';
-import { fromKafka, ignoreKafkaError } from './errors.js';
-import { Fetcher } from './fetcher.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { KeyedMutex, unlessAborted } from '../../../base/waiting/index.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import { MAX_PARTITIONS, MAX_STREAMS } from '../engine.ts';
+import type { Cluster, FetchedPartition } from './cluster.ts';
+import { disconnectAfter } from './connection.ts';
+import { fromKafka, ignoreKafkaError } from './errors.ts';
+import { Fetcher } from './fetcher.ts';
 
 /** The special timestamp that requests a partition's start offset from Kafka. */
 export const EARLIEST = -2;

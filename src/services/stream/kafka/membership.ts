@@ -1,19 +1,19 @@
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { linkAbort, sleepInBackground, retryForever, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
-import type { RetryOptions } from '../../../base/waiting/index.js';
-import { ShardFailures } from '../../shards/failures.js';
-import type { GroupMember, StreamInfo } from '../engine.js';
-import { isLossOfRecords } from '../errors.js';
-import { withoutCrashes } from '../groups/crash-detector.js';
-import { brokerFactoryOf } from './broker-link.js';
-import { parseCommits, toMetadata, type KafkaCommit } from './commits.js';
-import { ConsumerGroupSession } from './consumer-group-session.js';
-import { createReader, type PartitionReader } from './direct-reader.js';
-import { ignoreKafkaError, layoutChanged } from './errors.js';
-import { GroupLoop } from './group-loop.js';
-import type { GroupSession, SessionContext } from './group-session.js';
-import { OwnedPartition, type PartitionOwner } from './owned-partition.js';
-import type { Topics } from './topics.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { linkAbort, sleepInBackground, retryForever, waitAtMost, WakeablePause } from '../../../base/waiting/index.ts';
+import type { RetryOptions } from '../../../base/waiting/index.ts';
+import { ShardFailures } from '../../shards/failures.ts';
+import type { GroupMember, StreamInfo } from '../engine.ts';
+import { isLossOfRecords } from '../errors.ts';
+import { withoutCrashes } from '../groups/crash-detector.ts';
+import { brokerFactoryOf } from './broker-link.ts';
+import { parseCommits, toMetadata, type KafkaCommit } from './commits.ts';
+import { ConsumerGroupSession } from './consumer-group-session.ts';
+import { createReader, type PartitionReader } from './direct-reader.ts';
+import { ignoreKafkaError, layoutChanged } from './errors.ts';
+import { GroupLoop } from './group-loop.ts';
+import type { GroupSession, SessionContext } from './group-session.ts';
+import { OwnedPartition, type PartitionOwner } from './owned-partition.ts';
+import type { Topics } from './topics.ts';
 
 /** The group that a {@link KafkaMembership} joins, and its dependencies. */
 interface MembershipContext {

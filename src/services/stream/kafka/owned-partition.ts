@@ -1,16 +1,16 @@
 /**
  * Runs a consumer's work on one partition that Kafka has assigned to it, and commits its offsets under a fencing token.
  */
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { asInterruption } from '../../../base/core/interruption.js';
-import { KeyedMutex, linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../base/waiting/index.js';
-import type { RetryOptions } from '../../../base/waiting/index.js';
-import { unavailableError, throttleReports } from '../../../io/client/errors.js';
-import type { Assignment, GroupMember } from '../engine.js';
-import type { PartitionReader } from './direct-reader.js';
-import { findKafkaError } from './errors.js';
-import type { KafkaCommit } from './commits.js';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { asInterruption } from '../../../base/core/interruption.ts';
+import { KeyedMutex, linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../base/waiting/index.ts';
+import type { RetryOptions } from '../../../base/waiting/index.ts';
+import { unavailableError, throttleReports } from '../../../io/client/errors.ts';
+import type { Assignment, GroupMember } from '../engine.ts';
+import type { PartitionReader } from './direct-reader.ts';
+import { findKafkaError } from './errors.ts';
+import type { KafkaCommit } from './commits.ts';
 
 /** The part of a group member that a {@link OwnedPartition} uses. */
 export interface PartitionOwner {

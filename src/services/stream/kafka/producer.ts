@@ -2,17 +2,17 @@
  * An idempotent producer. A broker stores a batch once if each resend has the same producer id and sequence numbers, and
  * comes before the partition's next batch. The producer of kafkajs cannot keep them after a failed `send`.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { deferred, exponentialMs, KeyedMutex, soon, type Deferred } from '../../../base/waiting/index.js';
-import { unavailableError, UnconfirmedError } from '../../../io/client/errors.js';
-import { MAX_PARTITIONS, MAX_STREAMS, type Append } from '../engine.js';
-import { nextRequest, type Answers, type Delivery } from './answers.js';
-import type { Brokers } from './brokers.js';
-import type { OutgoingMessage } from './cluster.js';
-import { findKafkaError, fromKafka, ignoreKafkaError, RECORD_REFUSED } from './errors.js';
-import { LATEST, type Leaders } from './leaders.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { deferred, exponentialMs, KeyedMutex, soon, type Deferred } from '../../../base/waiting/index.ts';
+import { unavailableError, UnconfirmedError } from '../../../io/client/errors.ts';
+import { MAX_PARTITIONS, MAX_STREAMS, type Append } from '../engine.ts';
+import { nextRequest, type Answers, type Delivery } from './answers.ts';
+import type { Brokers } from './brokers.ts';
+import type { OutgoingMessage } from './cluster.ts';
+import { findKafkaError, fromKafka, ignoreKafkaError, RECORD_REFUSED } from './errors.ts';
+import { LATEST, type Leaders } from './leaders.ts';
 
 /**
  * How long a leader may wait for its replicas before it answers with a timeout. It is short at first, because the

@@ -1,15 +1,15 @@
 /** Reads arbitrary offsets of a Kafka topic through a private consumer, with a prefetch buffer per partition. */
-import { ClosedError } from '../../../base/core/errors.js';
-import { systemRandomId } from '../../../base/core/system.js';
-import { KeyedMutex, onAbort, WakeablePause, holdProcessUntil, withAnySignal } from '../../../base/waiting/index.js';
-import { MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
-import { trimmed } from '../errors.js';
-import type { RecordPage, StoredRecord, StreamInfo } from '../engine.js';
-import { beyondEndError } from '../log.js';
-import type { KafkaMessage } from './client.js';
-import { isTombstone, toStored } from './record.js';
-import { MIN_TTL_MS, ConsumerSession } from './session.js';
-import type { Topics } from './topics.js';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { systemRandomId } from '../../../base/core/system.ts';
+import { KeyedMutex, onAbort, WakeablePause, holdProcessUntil, withAnySignal } from '../../../base/waiting/index.ts';
+import { MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.ts';
+import { trimmed } from '../errors.ts';
+import type { RecordPage, StoredRecord, StreamInfo } from '../engine.ts';
+import { beyondEndError } from '../log.ts';
+import type { KafkaMessage } from './client.ts';
+import { isTombstone, toStored } from './record.ts';
+import { MIN_TTL_MS, ConsumerSession } from './session.ts';
+import type { Topics } from './topics.ts';
 
 /** How long a lagging reader waits for data before it checks that its records still exist, in milliseconds. */
 const STALL_CHECK_MS = 2000;

@@ -2,11 +2,11 @@
  * Converts between stream records and Kafka messages. A record holds only strings, so binary keys and headers travel in
  * its `ORIGINALS_HEADER`; see `bytes.ts`.
  */
-import { bytesOf } from '../../../base/hashing/key.js';
-import * as Bytes from '../bytes.js';
-import type { NewRecord, StoredRecord, StreamInfo } from '../engine.js';
-import type { KafkaMessage } from './client.js';
-import type { OutgoingMessage } from './cluster.js';
+import { bytesOf } from '../../../base/hashing/key.ts';
+import * as Bytes from '../bytes.ts';
+import type { NewRecord, StoredRecord, StreamInfo } from '../engine.ts';
+import type { KafkaMessage } from './client.ts';
+import type { OutgoingMessage } from './cluster.ts';
 
 const ID_HEADER = 'quorate-id';
 

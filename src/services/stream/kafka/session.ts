@@ -1,10 +1,10 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import type { KafkaConsumer, KafkaMessage } from './client.js';
-import { disconnectAfter } from './connection.js';
-import { fromKafka } from './errors.js';
-import { heartbeatMsOf } from './group-session.js';
-import type { Topics } from './topics.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
+import type { KafkaConsumer, KafkaMessage } from './client.ts';
+import { disconnectAfter } from './connection.ts';
+import { fromKafka } from './errors.ts';
+import { heartbeatMsOf } from './group-session.ts';
+import type { Topics } from './topics.ts';
 
 /** The shortest session timeout that a broker allows by default, in milliseconds. */
 export const MIN_TTL_MS = 6000;

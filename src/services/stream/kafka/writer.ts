@@ -1,13 +1,13 @@
-import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
-import type { LogOptions } from '../../../base/core/report.js';
-import { unlessAborted } from '../../../base/waiting/index.js';
-import type { Append, Appended, StreamInfo } from '../engine.js';
-import { Answers, type Delivery } from './answers.js';
-import { ClientProducer } from './client-producer.js';
-import { isWrapped } from './cluster.js';
-import { Producer } from './producer.js';
-import { lacksOriginalKey, mayDelete, toMessage } from './record.js';
-import type { Topics } from './topics.js';
+import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
+import type { LogOptions } from '../../../base/core/report.ts';
+import { unlessAborted } from '../../../base/waiting/index.ts';
+import type { Append, Appended, StreamInfo } from '../engine.ts';
+import { Answers, type Delivery } from './answers.ts';
+import { ClientProducer } from './client-producer.ts';
+import { isWrapped } from './cluster.ts';
+import { Producer } from './producer.ts';
+import { lacksOriginalKey, mayDelete, toMessage } from './record.ts';
+import type { Topics } from './topics.ts';
 
 /** The codecs in the order of their numbers in Kafka's protocol. */
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];

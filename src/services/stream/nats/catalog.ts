@@ -3,17 +3,17 @@
  * records the stream's id, layout and lifecycle state.
  */
 import type { StreamConfig } from '@nats-io/jetstream';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { Entry } from '../../coordination/entry.js';
-import { risksOf } from '../../coordination/nats/bucket.js';
-import { isJetStreamError } from '../../coordination/nats/errors.js';
-import type { CoordinationStore } from '../../coordination/store.js';
-import { DEDUPE_WINDOW_MS, type StreamDefinition, type StreamInfo } from '../engine.js';
-import { streamFull } from '../errors.js';
-import { MAX_LISTED } from '../stream-count.js';
-import { findDeleted } from './keys.js';
-import { describeLimits, hasLimits, parseLimits, type Partition } from './partition.js';
-import { damagedError, NANOS_PER_MS, type Server, type Signal } from './server.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { Entry } from '../../coordination/entry.ts';
+import { risksOf } from '../../coordination/nats/bucket.ts';
+import { isJetStreamError } from '../../coordination/nats/errors.ts';
+import type { CoordinationStore } from '../../coordination/store.ts';
+import { DEDUPE_WINDOW_MS, type StreamDefinition, type StreamInfo } from '../engine.ts';
+import { streamFull } from '../errors.ts';
+import { MAX_LISTED } from '../stream-count.ts';
+import { findDeleted } from './keys.ts';
+import { describeLimits, hasLimits, parseLimits, type Partition } from './partition.ts';
+import { damagedError, NANOS_PER_MS, type Server, type Signal } from './server.ts';
 
 /** Options of {@link Catalog}. */
 export interface CatalogOptions {

@@ -1,13 +1,13 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { warn } from '../../../base/core/report.js';
-import { checkServerOptions } from '../../../io/client/settings.js';
-import { ACCESS_KEYS, connectNats, openLink, type NatsOptions } from '../../coordination/nats/connect.js';
-import { SERVER_KEYS } from '../../coordination/server.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import { Streams, type StreamsOptions } from '../streams.js';
-import { NatsStreamEngine } from './engine.js';
-import { Server } from './server.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { warn } from '../../../base/core/report.ts';
+import { checkServerOptions } from '../../../io/client/settings.ts';
+import { ACCESS_KEYS, connectNats, openLink, type NatsOptions } from '../../coordination/nats/connect.ts';
+import { SERVER_KEYS } from '../../coordination/server.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import { Streams, type StreamsOptions } from '../streams.ts';
+import { NatsStreamEngine } from './engine.ts';
+import { Server } from './server.ts';
 
 /** Options of {@link connectNatsStreams}. */
 export interface NatsStreamsOptions

@@ -1,19 +1,19 @@
-import { evictOldest } from '../../../base/collections/evict.js';
-import type { Cancel } from '../../../base/core/clock.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { isJetStreamError } from '../../coordination/nats/errors.js';
-import type { Append, Appended, Bounds, GroupEngine, StreamDefinition, StreamEngine, StreamInfo } from '../engine.js';
-import { streamFull } from '../errors.js';
-import { storeGroups } from '../groups/store-groups.js';
-import { Catalog, type CatalogOptions } from './catalog.js';
-import { eraseKey, KeyStates, readKey } from './keys.js';
-import { boundsOf, offsetOf, readPage } from './pages.js';
-import { Partition } from './partition.js';
-import { appendPlain, sweepPlain } from './plain.js';
-import type { Signal } from './server.js';
-import { VersionedAppends } from './versioned.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { isJetStreamError } from '../../coordination/nats/errors.ts';
+import type { Append, Appended, Bounds, GroupEngine, StreamDefinition, StreamEngine, StreamInfo } from '../engine.ts';
+import { streamFull } from '../errors.ts';
+import { storeGroups } from '../groups/store-groups.ts';
+import { Catalog, type CatalogOptions } from './catalog.ts';
+import { eraseKey, KeyStates, readKey } from './keys.ts';
+import { boundsOf, offsetOf, readPage } from './pages.ts';
+import { Partition } from './partition.ts';
+import { appendPlain, sweepPlain } from './plain.ts';
+import type { Signal } from './server.ts';
+import { VersionedAppends } from './versioned.ts';
 
 /** Options of {@link NatsStreamEngine}. The engine closes `server` and `store`. */
 export interface NatsStreamEngineOptions extends Omit<CatalogOptions, 'partitionsOf'> {

@@ -3,12 +3,12 @@
  * versioned stream each key has its own subject, and a message holds one or more records and points to the key's
  * previous message.
  */
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { decoder } from '../../coordination/entry.js';
-import { decodeKey } from '../../coordination/nats/keys.js';
-import { escapeValues, toData, unescapeValue, withOriginals, type EscapedHeader } from '../bytes.js';
-import { MAX_RECORDS, type NewRecord, type StoredRecord } from '../engine.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { decoder } from '../../coordination/entry.ts';
+import { decodeKey } from '../../coordination/nats/keys.ts';
+import { escapeValues, toData, unescapeValue, withOriginals, type EscapedHeader } from '../bytes.ts';
+import { MAX_RECORDS, type NewRecord, type StoredRecord } from '../engine.ts';
 
 type Header = readonly [name: string, value: string];
 

@@ -2,12 +2,12 @@
  * Reads and erases the keys of a versioned stream on NATS. Each key has its own subject, and each message stores the
  * sequence number of the key's previous message.
  */
-import { DEDUPE_WINDOW_MS, MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.js';
-import { keyErased } from '../errors.js';
-import { erasedDraft, isErased, previousOf, versionedRecords, versionOf, type Head, type Message } from './format.js';
-import { firstPage } from './pages.js';
-import { staleResponseError, type Partition } from './partition.js';
-import { damagedError, type Signal } from './server.js';
+import { DEDUPE_WINDOW_MS, MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.ts';
+import { keyErased } from '../errors.ts';
+import { erasedDraft, isErased, previousOf, versionedRecords, versionOf, type Head, type Message } from './format.ts';
+import { firstPage } from './pages.ts';
+import { staleResponseError, type Partition } from './partition.ts';
+import { damagedError, type Signal } from './server.ts';
 
 /** The location of a recent record, as looked up by its id. */
 export type RecordLocation = Pick<StoredRecord, 'offset' | 'time' | 'version'>;

@@ -10,11 +10,11 @@ import {
   type RecordPage,
   type StoredRecord,
   type StreamLayout,
-} from '../engine.js';
-import { trimmed } from '../errors.js';
-import { plainRecord, VERSIONED_STRIDE, versionedRecords } from './format.js';
-import { staleResponseError, type Partition, type NatsPartitionState } from './partition.js';
-import type { Signal } from './server.js';
+} from '../engine.ts';
+import { trimmed } from '../errors.ts';
+import { plainRecord, VERSIONED_STRIDE, versionedRecords } from './format.ts';
+import { staleResponseError, type Partition, type NatsPartitionState } from './partition.ts';
+import type { Signal } from './server.ts';
 
 /** The first offset of a message. */
 export function offsetOf({ versioned }: StreamLayout, sequence: number): number {

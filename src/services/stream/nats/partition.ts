@@ -1,14 +1,14 @@
 import type { StreamConfig, StreamInfo as JetStreamInfo } from '@nats-io/jetstream';
-import { QuorateError, type Outcome } from '../../../base/core/errors.js';
-import { unavailableError } from '../../../io/client/errors.js';
-import type { JetStream } from '../../coordination/nats/connection.js';
-import { hadNoResponders, idInFlightError, isJetStreamError } from '../../coordination/nats/errors.js';
-import { retryWhileInFlight } from '../../coordination/nats/in-flight.js';
-import { encodePart } from '../../coordination/nats/keys.js';
-import { MAX_PAGE_BYTES, type StreamInfo, type StreamRetention } from '../engine.js';
-import { streamDeleted } from '../errors.js';
-import { hasSlotId, headerBytes, type MessageDraft, type Message, type Slot } from './format.js';
-import { damagedError, toMap, type Range, type Server, type Signal } from './server.js';
+import { QuorateError, type Outcome } from '../../../base/core/errors.ts';
+import { unavailableError } from '../../../io/client/errors.ts';
+import type { JetStream } from '../../coordination/nats/connection.ts';
+import { hadNoResponders, idInFlightError, isJetStreamError } from '../../coordination/nats/errors.ts';
+import { retryWhileInFlight } from '../../coordination/nats/in-flight.ts';
+import { encodePart } from '../../coordination/nats/keys.ts';
+import { MAX_PAGE_BYTES, type StreamInfo, type StreamRetention } from '../engine.ts';
+import { streamDeleted } from '../errors.ts';
+import { hasSlotId, headerBytes, type MessageDraft, type Message, type Slot } from './format.ts';
+import { damagedError, toMap, type Range, type Server, type Signal } from './server.ts';
 
 /** A partition's state, as reported by its leader. */
 export interface NatsPartitionState extends StreamRetention {

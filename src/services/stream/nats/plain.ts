@@ -1,8 +1,8 @@
 /** Appends to, and enforces the retention of, unversioned ("plain") streams on NATS. */
-import { DEDUPE_WINDOW_MS, MAX_RECORDS, recordBytes, type Append, type Appended } from '../engine.js';
-import { expectedLastIdHeader, plainDraft, plainRecord, type MessageDraft } from './format.js';
-import type { Ack, Partition, NatsPartitionState } from './partition.js';
-import type { Signal } from './server.js';
+import { DEDUPE_WINDOW_MS, MAX_RECORDS, recordBytes, type Append, type Appended } from '../engine.ts';
+import { expectedLastIdHeader, plainDraft, plainRecord, type MessageDraft } from './format.ts';
+import type { Ack, Partition, NatsPartitionState } from './partition.ts';
+import type { Signal } from './server.ts';
 
 interface PendingMessage {
   readonly id: string;

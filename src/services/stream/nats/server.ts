@@ -1,13 +1,13 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
-import type { Clock } from '../../../base/core/clock.js';
-import { QuorateError, type Outcome } from '../../../base/core/errors.js';
-import { deferred, unlessAborted, withTimeout } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../../../io/client/engine-calls.js';
-import type { ServerSettings } from '../../../io/client/settings.js';
-import type { OpenLink } from '../../coordination/nats/connect.js';
-import type { JetStream } from '../../coordination/nats/connection.js';
-import { MAX_PAGE_BYTES } from '../engine.js';
-import type { Message } from './format.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { QuorateError, type Outcome } from '../../../base/core/errors.ts';
+import { deferred, unlessAborted, withTimeout } from '../../../base/waiting/index.ts';
+import { EngineCalls } from '../../../io/client/engine-calls.ts';
+import type { ServerSettings } from '../../../io/client/settings.ts';
+import type { OpenLink } from '../../coordination/nats/connect.ts';
+import type { JetStream } from '../../coordination/nats/connection.ts';
+import { MAX_PAGE_BYTES } from '../engine.ts';
+import type { Message } from './format.ts';
 
 export type Signal = AbortSignal | undefined;
 

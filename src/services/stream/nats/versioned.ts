@@ -2,13 +2,13 @@
  * Appends to a versioned stream on NATS. Each message is published as a compare-and-swap on its key's last message, and
  * is retried with the key's new state after a conflict.
  */
-import type { QuorateError } from '../../../base/core/errors.js';
-import { recordBytes, type Append, type Appended, type NewRecord } from '../engine.js';
-import { keyErased, streamFull, versionConflict } from '../errors.js';
-import { hasSlotId, VERSIONED_STRIDE, versionedDraft, versionedRecords, type MessageDraft } from './format.js';
-import type { KeyState, KeyStates, RecordLocation } from './keys.js';
-import { staleResponseError, type Ack, type Partition, type NatsPartitionState } from './partition.js';
-import type { Signal } from './server.js';
+import type { QuorateError } from '../../../base/core/errors.ts';
+import { recordBytes, type Append, type Appended, type NewRecord } from '../engine.ts';
+import { keyErased, streamFull, versionConflict } from '../errors.ts';
+import { hasSlotId, VERSIONED_STRIDE, versionedDraft, versionedRecords, type MessageDraft } from './format.ts';
+import type { KeyState, KeyStates, RecordLocation } from './keys.ts';
+import { staleResponseError, type Ack, type Partition, type NatsPartitionState } from './partition.ts';
+import type { Signal } from './server.ts';
 
 /** An append and its partial result. */
 interface AppendProgress extends Append {

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { isInstance } from '../../../base/core/copies.js';
-import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.js';
-import { KEY_BYTES, Keyring } from '../../../io/storage/encrypted/keyring.js';
-import { RecordCipher } from '../../../io/storage/encrypted/record-cipher.js';
-import type { Cryptography } from '../embedded/data-keys.js';
+import { isInstance } from '../../../base/core/copies.ts';
+import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.ts';
+import { KEY_BYTES, Keyring } from '../../../io/storage/encrypted/keyring.ts';
+import { RecordCipher } from '../../../io/storage/encrypted/record-cipher.ts';
+import type { Cryptography } from '../embedded/data-keys.ts';
 
 /** Encrypts the records of streams with the journal's cipher. */
 export const nodeCryptography: Cryptography = {

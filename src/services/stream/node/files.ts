@@ -1,8 +1,8 @@
 import { constants, open, readdir, stat, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
-import { nodeFileLayer, readFully } from '../../../io/storage/file/node-file-layer.js';
-import { SUFFIX } from '../embedded/disk.js';
-import type { SegmentFiles } from '../embedded/files.js';
+import { nodeFileLayer, readFully } from '../../../io/storage/file/node-file-layer.ts';
+import { SUFFIX } from '../embedded/disk.ts';
+import type { SegmentFiles } from '../embedded/files.ts';
 
 /** How many files stay open. */
 export const MAX_OPEN_FILES = 128;

@@ -1,24 +1,24 @@
-import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
-import { checkDirectory } from '../../../io/storage/file/options.js';
-import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
-import type { BackupCall } from '../../../replication/state/node/backup.js';
-import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
+import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.ts';
+import { checkDirectory } from '../../../io/storage/file/options.ts';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
+import type { BackupCall } from '../../../replication/state/node/backup.ts';
+import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.ts';
 import {
   MEMBER_KEYS,
   openMemberOn,
   pickMemberOptions,
   type MemberOptions,
-} from '../../../replication/state/node/member.js';
-import type { InStatefulSet } from '../../../replication/state/node/stateful-set.js';
-import type { WithoutState } from '../../coordination/embedded/replica.js';
-import { storeState } from '../../coordination/embedded/state.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import { closeOnSignals } from '../../engine-client/node/close-on-signals.js';
-import { createClientStreams, GROUP, LIMIT_KEYS, openMemberStreams } from '../embedded/replica.js';
-import type { ClientStreams, MemberStreams, StreamsLimits } from '../embedded/replica.js';
-import type { StreamsOptions } from '../streams.js';
-import { nodeCryptography } from './cryptography.js';
-import { DirectoryFiles } from './files.js';
+} from '../../../replication/state/node/member.ts';
+import type { InStatefulSet } from '../../../replication/state/node/stateful-set.ts';
+import type { WithoutState } from '../../coordination/embedded/replica.ts';
+import { storeState } from '../../coordination/embedded/state.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import { closeOnSignals } from '../../engine-client/node/close-on-signals.ts';
+import { createClientStreams, GROUP, LIMIT_KEYS, openMemberStreams } from '../embedded/replica.ts';
+import type { ClientStreams, MemberStreams, StreamsLimits } from '../embedded/replica.ts';
+import type { StreamsOptions } from '../streams.ts';
+import { nodeCryptography } from './cryptography.ts';
+import { DirectoryFiles } from './files.ts';
 
 /**
  * Options of {@link openStreams}: the options of `Streams`, and those of `openMember` except `state`. The option

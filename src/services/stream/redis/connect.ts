@@ -1,14 +1,14 @@
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { warn } from '../../../base/core/report.js';
-import type { EngineTlsOptions } from '../../../io/client/tls.js';
-import type { RedisAccess } from '../../../io/redis/address.js';
-import { loadRedis } from '../../../io/redis/connection.js';
-import { checkScriptOptions, SCRIPT_OPTION_KEYS } from '../../../io/redis/script-client.js';
-import { createStore, STORE_KEYS } from '../../coordination/create-store.js';
-import { RedisEngine } from '../../coordination/redis/engine.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import { Streams, type StreamsOptions } from '../streams.js';
-import { RedisStreamEngine } from './engine.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { warn } from '../../../base/core/report.ts';
+import type { EngineTlsOptions } from '../../../io/client/tls.ts';
+import type { RedisAccess } from '../../../io/redis/address.ts';
+import { loadRedis } from '../../../io/redis/connection.ts';
+import { checkScriptOptions, SCRIPT_OPTION_KEYS } from '../../../io/redis/script-client.ts';
+import { createStore, STORE_KEYS } from '../../coordination/create-store.ts';
+import { RedisEngine } from '../../coordination/redis/engine.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import { Streams, type StreamsOptions } from '../streams.ts';
+import { RedisStreamEngine } from './engine.ts';
 
 /** Options of {@link connectRedisStreams}. */
 export interface RedisStreamsOptions extends RedisAccess, StreamsOptions {

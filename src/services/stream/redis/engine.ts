@@ -1,18 +1,18 @@
-import type { Cancel } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { RedisClient } from '../../../io/redis/connection.js';
-import { rawMessageOf } from '../../../io/redis/errors.js';
-import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { CoordinationStore } from '../../coordination/store.js';
-import * as Engine from '../engine.js';
-import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from '../errors.js';
-import { customIdWindowMs } from '../given-ids.js';
-import { storeGroups } from '../groups/store-groups.js';
-import { MAX_LISTED, tooManyStreams } from '../stream-count.js';
-import { customIdField } from './given-ids.js';
-import { keysOf, NAMES, partitionKey } from './layout.js';
-import { SCRIPT } from './script.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { RedisClient } from '../../../io/redis/connection.ts';
+import { rawMessageOf } from '../../../io/redis/errors.ts';
+import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { CoordinationStore } from '../../coordination/store.ts';
+import * as Engine from '../engine.ts';
+import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from '../errors.ts';
+import { customIdWindowMs } from '../given-ids.ts';
+import { storeGroups } from '../groups/store-groups.ts';
+import { MAX_LISTED, tooManyStreams } from '../stream-count.ts';
+import { customIdField } from './given-ids.ts';
+import { keysOf, NAMES, partitionKey } from './layout.ts';
+import { SCRIPT } from './script.ts';
 
 type InfoRow = readonly [
   id: string,

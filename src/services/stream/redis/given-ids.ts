@@ -2,8 +2,8 @@
  * Long-term deduplication on Redis for records with custom (user-supplied) ids. Each such record's digest is stored as
  * a field of the stream's metadata hash (`META`), until it expires or newer digests evict it.
  */
-import type { NewRecord, StreamInfo } from '../engine.js';
-import { CUSTOM_ID_WINDOW_MS, customIdDigest } from '../given-ids.js';
+import type { NewRecord, StreamInfo } from '../engine.ts';
+import { CUSTOM_ID_WINDOW_MS, customIdDigest } from '../given-ids.ts';
 
 /** Returns the name of the hash field for a record's digest, or `undefined` if the record's id was generated. */
 export function customIdField(stream: StreamInfo, record: NewRecord): string | undefined {

@@ -2,10 +2,10 @@
  * The Lua operations of the Redis stream engine. They build on the helpers in `layout.ts`: `text()` and `number()`
  * consume the next argument, and `refuse` raises an error reply.
  */
-import { DEDUPE_WINDOW_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS } from '../engine.js';
-import { DEAD_SUFFIX, MAX_DEAD_STREAMS } from '../stream-count.js';
-import { CUSTOM_IDS } from './given-ids.js';
-import { LAYOUT } from './layout.js';
+import { DEDUPE_WINDOW_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS } from '../engine.ts';
+import { DEAD_SUFFIX, MAX_DEAD_STREAMS } from '../stream-count.ts';
+import { CUSTOM_IDS } from './given-ids.ts';
+import { LAYOUT } from './layout.ts';
 
 /** Lua: the limits of one call. `KNOWN_MS` is how long record ids are remembered for deduplication. */
 const LIMITS = `

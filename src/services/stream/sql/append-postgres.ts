@@ -1,11 +1,11 @@
-import { hasCode, isLockTimeout } from '../../../io/sql/errors.js';
-import { NOTHING } from '../../../io/sql/session.js';
-import { sql, textOf, type Sql } from '../../../io/sql/template.js';
-import type { Append, Appended, StreamInfo } from '../engine.js';
-import { AppendPlanner, pathsOf } from './append.js';
-import { CONTENT_COLUMNS, partOf, type NewRecordRow, type StreamSession } from './tables.js';
-import { isRemembered } from './trimmed-ids.js';
-import { RowLockedError, LOCK_TIMEOUT_MS, readVersions } from './versions.js';
+import { hasCode, isLockTimeout } from '../../../io/sql/errors.ts';
+import { NOTHING } from '../../../io/sql/session.ts';
+import { sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import type { Append, Appended, StreamInfo } from '../engine.ts';
+import { AppendPlanner, pathsOf } from './append.ts';
+import { CONTENT_COLUMNS, partOf, type NewRecordRow, type StreamSession } from './tables.ts';
+import { isRemembered } from './trimmed-ids.ts';
+import { RowLockedError, LOCK_TIMEOUT_MS, readVersions } from './versions.ts';
 
 const NOT_NULL_VIOLATION = '23502';
 

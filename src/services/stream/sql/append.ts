@@ -3,13 +3,13 @@
  * transaction may stay open for long, so it writes to the table `pending`, and its records get offsets after the
  * commit. `part` is a partition's id in the tables.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { sql, textOf } from '../../../io/sql/template.js';
-import { channelOf } from '../../../io/sql/wake-notifier.js';
-import * as Engine from '../engine.js';
-import { keyErased, streamFull, versionConflict } from '../errors.js';
-import { find, requireStream } from './catalog.js';
-import { findIds, LockedPartitions } from './partitions.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { sql, textOf } from '../../../io/sql/template.ts';
+import { channelOf } from '../../../io/sql/wake-notifier.ts';
+import * as Engine from '../engine.ts';
+import { keyErased, streamFull, versionConflict } from '../errors.ts';
+import { find, requireStream } from './catalog.ts';
+import { findIds, LockedPartitions } from './partitions.ts';
 import {
   toRecordRow,
   ERASED,
@@ -19,9 +19,9 @@ import {
   idPathOf,
   type NewRecordRow,
   type StreamSession,
-} from './tables.js';
-import { findTrimmedIds } from './trimmed-ids.js';
-import { lockVersions, readVersions, saveVersions } from './versions.js';
+} from './tables.ts';
+import { findTrimmedIds } from './trimmed-ids.ts';
+import { lockVersions, readVersions, saveVersions } from './versions.ts';
 
 type AppendResults = readonly Engine.Appended[];
 

@@ -3,14 +3,14 @@
  * separate read would deadlock. Borrowing is safe as long as the transaction has not used the stream tables, because it
  * then sees exactly their committed state.
  */
-import { sharedWeakSet } from '../../../base/core/copies.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { TableAccess } from '../../../io/sql/table-access.js';
-import type { Database } from '../../../io/sql/database.js';
-import type { DriverQuery } from '../../../io/sql/query.js';
-import { textOf } from '../../../io/sql/template.js';
-import type { StoredRecord } from '../engine.js';
-import type { StreamSession } from './tables.js';
+import { sharedWeakSet } from '../../../base/core/copies.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { TableAccess } from '../../../io/sql/table-access.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import type { DriverQuery } from '../../../io/sql/query.ts';
+import { textOf } from '../../../io/sql/template.ts';
+import type { StoredRecord } from '../engine.ts';
+import type { StreamSession } from './tables.ts';
 
 /*
  * The open transactions that have accessed the stream tables. They may hold uncommitted changes, so unrelated reads

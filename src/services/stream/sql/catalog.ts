@@ -2,14 +2,14 @@
  * Creates, finds and deletes streams in the SQL table `streams`. Deleting renames the row first, and then purges its
  * records in batches.
  */
-import type { Row } from '../../../io/sql/query.js';
-import { NOTHING } from '../../../io/sql/session.js';
-import { numberOrNull, raw, sql, textOf } from '../../../io/sql/template.js';
-import type { StreamDefinition, StreamInfo } from '../engine.js';
-import { streamDeleted } from '../errors.js';
-import { DEAD_SUFFIX, isDeadLetterStream, MAX_LISTED, streamQuotaOf, tooManyStreams } from '../stream-count.js';
-import { removeBelow } from './removal.js';
-import { partsOf, type StreamSession } from './tables.js';
+import type { Row } from '../../../io/sql/query.ts';
+import { NOTHING } from '../../../io/sql/session.ts';
+import { numberOrNull, raw, sql, textOf } from '../../../io/sql/template.ts';
+import type { StreamDefinition, StreamInfo } from '../engine.ts';
+import { streamDeleted } from '../errors.ts';
+import { DEAD_SUFFIX, isDeadLetterStream, MAX_LISTED, streamQuotaOf, tooManyStreams } from '../stream-count.ts';
+import { removeBelow } from './removal.ts';
+import { partsOf, type StreamSession } from './tables.ts';
 
 /** The name prefix of a deleted stream while its rows are being purged. It sorts after all valid names. */
 const DELETED_PREFIX = '~';

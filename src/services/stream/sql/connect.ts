@@ -1,8 +1,8 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { EngineTlsOptions } from '../../../io/client/tls.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import { openWithPool } from '../../engine-client/postgres.js';
-import { SqlStreams, type SqlStreamsOptions } from './sql-streams.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { EngineTlsOptions } from '../../../io/client/tls.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import { openWithPool } from '../../engine-client/postgres.ts';
+import { SqlStreams, type SqlStreamsOptions } from './sql-streams.ts';
 
 /** Options of {@link connectPostgresStreams}. */
 export interface PostgresStreamsOptions extends Omit<SqlStreamsOptions, 'database'> {

@@ -1,9 +1,9 @@
-import { Batch, deferred, sleep, unlessAborted } from '../../../base/waiting/index.js';
-import type { TableAccess } from '../../../io/sql/table-access.js';
-import type { Append, StreamInfo } from '../engine.js';
-import { pathsOf } from './append.js';
-import type { StreamSession } from './tables.js';
-import { lockVersions, unlessRowLocked } from './versions.js';
+import { Batch, deferred, sleep, unlessAborted } from '../../../base/waiting/index.ts';
+import type { TableAccess } from '../../../io/sql/table-access.ts';
+import type { Append, StreamInfo } from '../engine.ts';
+import { pathsOf } from './append.ts';
+import type { StreamSession } from './tables.ts';
+import { lockVersions, unlessRowLocked } from './versions.ts';
 
 /** The interval for polling a locked key. */
 const POLL_MS = 20;

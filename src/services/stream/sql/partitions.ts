@@ -2,11 +2,11 @@
  * Assigns offsets to records in SQL. Records appended in a user's transaction wait without offsets in the table
  * `pending`, and move to `records` after they are committed.
  */
-import { toBatches, joinSql, sql, textOf, textOrNull } from '../../../io/sql/template.js';
-import { MAX_RECORDS, type StreamInfo } from '../engine.js';
-import { streamDeleted } from '../errors.js';
-import { CONTENT_COLUMNS, type NewRecordRow, type StreamSession } from './tables.js';
-import { findTrimmedIds } from './trimmed-ids.js';
+import { toBatches, joinSql, sql, textOf, textOrNull } from '../../../io/sql/template.ts';
+import { MAX_RECORDS, type StreamInfo } from '../engine.ts';
+import { streamDeleted } from '../errors.ts';
+import { CONTENT_COLUMNS, type NewRecordRow, type StreamSession } from './tables.ts';
+import { findTrimmedIds } from './trimmed-ids.ts';
 
 /** The row of a partition. */
 interface PartitionRow {

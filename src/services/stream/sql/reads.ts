@@ -2,15 +2,15 @@
  * The read queries of the SQL stream engine. The column `part` identifies a partition, `place` is a record's offset,
  * and `line` is the path of its key. `PendingRecordsError` is thrown when committed records still need offsets.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { markPrepared } from '../../../io/sql/prepared.js';
-import type { Row } from '../../../io/sql/query.js';
-import { NOTHING } from '../../../io/sql/session.js';
-import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
-import * as Engine from '../engine.js';
-import { keyErased, streamDeleted, trimmed } from '../errors.js';
-import { PendingRecordsError } from './partitions.js';
-import { ERASED, keyPathOf, partOf, RECORD_COLUMNS, recordOf, type StreamSession } from './tables.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { markPrepared } from '../../../io/sql/prepared.ts';
+import type { Row } from '../../../io/sql/query.ts';
+import { NOTHING } from '../../../io/sql/session.ts';
+import { raw, sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import * as Engine from '../engine.ts';
+import { keyErased, streamDeleted, trimmed } from '../errors.ts';
+import { PendingRecordsError } from './partitions.ts';
+import { ERASED, keyPathOf, partOf, RECORD_COLUMNS, recordOf, type StreamSession } from './tables.ts';
 
 type KeyQuery = Parameters<Engine.StreamEngine['readKey']>[1];
 

@@ -2,14 +2,14 @@
  * Trims, sweeps and erases records. The column `part` identifies a partition, `place` is a record's offset, and `line`
  * is the path of its key. `PendingRecordsError` is thrown when committed records must get their offsets first.
  */
-import type { Row } from '../../../io/sql/query.js';
-import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
-import { DEDUPE_WINDOW_MS, type StreamInfo } from '../engine.js';
-import { LockedPartitions } from './partitions.js';
-import { hasPending } from './reads.js';
-import { ERASED, keyPathOf, partsOf, trimPath, type StreamSession } from './tables.js';
-import { recordTrim } from './trimmed-ids.js';
-import { lockVersions, saveVersions } from './versions.js';
+import type { Row } from '../../../io/sql/query.ts';
+import { raw, sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import { DEDUPE_WINDOW_MS, type StreamInfo } from '../engine.ts';
+import { LockedPartitions } from './partitions.ts';
+import { hasPending } from './reads.ts';
+import { ERASED, keyPathOf, partsOf, trimPath, type StreamSession } from './tables.ts';
+import { recordTrim } from './trimmed-ids.ts';
+import { lockVersions, saveVersions } from './versions.ts';
 
 /** How many records one transaction drops. */
 const DROP_BATCH = 2000;

@@ -1,15 +1,15 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import { borrowConnections, type Connections } from '../../../io/sql/table-access.js';
-import type { Database } from '../../../io/sql/database.js';
-import { checkDatabase, checkTable } from '../../../io/sql/table.js';
-import { createStore, STORE_KEYS } from '../../coordination/create-store.js';
-import { SqlStoreEngine } from '../../coordination/sql/engine.js';
-import type { CoordinationStore } from '../../coordination/store.js';
-import { LINK_KEYS } from '../../engine-client/link.js';
-import { Streams, type StreamsOptions } from '../streams.js';
-import { SqlStreamEngine } from './sql-engine.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { borrowConnections, type Connections } from '../../../io/sql/table-access.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { checkDatabase, checkTable } from '../../../io/sql/table.ts';
+import { createStore, STORE_KEYS } from '../../coordination/create-store.ts';
+import { SqlStoreEngine } from '../../coordination/sql/engine.ts';
+import type { CoordinationStore } from '../../coordination/store.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
+import { Streams, type StreamsOptions } from '../streams.ts';
+import { SqlStreamEngine } from './sql-engine.ts';
 
 /** Options of {@link sqlStreams}. */
 export interface SqlStreamsOptions extends StreamsOptions {

@@ -1,11 +1,11 @@
-import type { SqlDialect } from '../../../io/sql/database.js';
-import type { Row } from '../../../io/sql/query.js';
-import { createTableSql, exactTextTypes, type TableShape } from '../../../io/sql/schema.js';
-import type { Columns, SqlSession } from '../../../io/sql/session.js';
-import { columnTypes } from '../../../io/sql/table.js';
-import { numberOrNull, raw, textOf, textOrNull } from '../../../io/sql/template.js';
-import { recordBytes, type NewRecord, type StoredRecord, type StreamInfo } from '../engine.js';
-import { customIdDigest } from '../given-ids.js';
+import type { SqlDialect } from '../../../io/sql/database.ts';
+import type { Row } from '../../../io/sql/query.ts';
+import { createTableSql, exactTextTypes, type TableShape } from '../../../io/sql/schema.ts';
+import type { Columns, SqlSession } from '../../../io/sql/session.ts';
+import { columnTypes } from '../../../io/sql/table.ts';
+import { numberOrNull, raw, textOf, textOrNull } from '../../../io/sql/template.ts';
+import { recordBytes, type NewRecord, type StoredRecord, type StreamInfo } from '../engine.ts';
+import { customIdDigest } from '../given-ids.ts';
 
 type Table = 'streams' | 'partitions' | 'versions' | 'pending' | 'records';
 

@@ -14,12 +14,12 @@
  * | `PART/tevicted`       | the time of the newest record whose id was forgotten  |
  * | `PART/tremembered`    | the start after the last trim that remembered its ids |
  */
-import type { Row } from '../../../io/sql/query.js';
-import { sql, textOf, type Sql } from '../../../io/sql/template.js';
-import type { StreamInfo } from '../engine.js';
-import { CUSTOM_ID_WINDOW_MS, customIdWindowMs } from '../given-ids.js';
-import { partsOf, TRIM_FIELDS, trimPath, type StreamSession } from './tables.js';
-import { readVersions, saveVersions } from './versions.js';
+import type { Row } from '../../../io/sql/query.ts';
+import { sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import type { StreamInfo } from '../engine.ts';
+import { CUSTOM_ID_WINDOW_MS, customIdWindowMs } from '../given-ids.ts';
+import { partsOf, TRIM_FIELDS, trimPath, type StreamSession } from './tables.ts';
+import { readVersions, saveVersions } from './versions.ts';
 
 /** Limits on the number of remembered ids. Within them, a stream keeps one id per `BYTES_PER_ID` of its `maxBytes`. */
 const [MIN_PER_PARTITION, MAX_PER_STREAM, BYTES_PER_ID] = [2 ** 14, 2 ** 20, 400];

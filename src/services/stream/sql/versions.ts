@@ -2,10 +2,10 @@
  * Reads and locks rows of the `versions` table, which holds the current version of each key and record id of a
  * versioned stream. A row's `path` names the key or id.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { hasCode, isLockTimeout } from '../../../io/sql/errors.js';
-import { sql, textOf } from '../../../io/sql/template.js';
-import type { StreamSession } from './tables.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { hasCode, isLockTimeout } from '../../../io/sql/errors.ts';
+import { sql, textOf } from '../../../io/sql/template.ts';
+import type { StreamSession } from './tables.ts';
 
 /**
  * Thrown when a user's transaction has locked a key or an id. It omits the driver's error as `cause`, because the

@@ -2,28 +2,28 @@
  * AT (automatic transaction) branches. A branch commits its SQL at once, while triggers record each changed row and
  * lock it. Confirming the branch discards those records; cancelling it restores the rows from them.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { resolveLogOption, type LogOptions } from '../../../base/core/report.js';
-import type { Database, SqlDialect } from '../../../io/sql/database.js';
-import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.js';
-import type { Query } from '../../../io/sql/query.js';
-import { statement } from '../../../io/sql/statement.js';
-import { statementsOf } from '../../../io/sql/statements.js';
-import { prepareTables } from '../../../io/sql/format.js';
-import { SqlTable } from '../../../io/sql/table.js';
-import { branchKinds, type Branch, type BranchContext, type BranchWork } from '../branch.js';
-import { BranchFence } from '../fence.js';
-import { lockTimeoutError, nameOf, type BranchNames } from '../finish.js';
-import type { SetupAndTeardown, Dialect } from './dialect.js';
-import { mysql } from './dialects/mysql.js';
-import { postgres } from './dialects/postgres.js';
-import { sqlite } from './dialects/sqlite.js';
-import { Installer } from './installer.js';
-import { releaseChanges, readLog } from './log.js';
-import { CURRENT_BRANCH, LOG } from './names.js';
-import { SchemaWatch } from './schema-watch.js';
-import { isTransientUndoError, Undo, undoRefused, type UndoStrategy } from './undo.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { resolveLogOption, type LogOptions } from '../../../base/core/report.ts';
+import type { Database, SqlDialect } from '../../../io/sql/database.ts';
+import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { statement } from '../../../io/sql/statement.ts';
+import { statementsOf } from '../../../io/sql/statements.ts';
+import { prepareTables } from '../../../io/sql/format.ts';
+import { SqlTable } from '../../../io/sql/table.ts';
+import { branchKinds, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
+import { BranchFence } from '../fence.ts';
+import { lockTimeoutError, nameOf, type BranchNames } from '../finish.ts';
+import type { SetupAndTeardown, Dialect } from './dialect.ts';
+import { mysql } from './dialects/mysql.ts';
+import { postgres } from './dialects/postgres.ts';
+import { sqlite } from './dialects/sqlite.ts';
+import { Installer } from './installer.ts';
+import { releaseChanges, readLog } from './log.ts';
+import { CURRENT_BRANCH, LOG } from './names.ts';
+import { SchemaWatch } from './schema-watch.ts';
+import { isTransientUndoError, Undo, undoRefused, type UndoStrategy } from './undo.ts';
 
 const dialects: Readonly<Record<SqlDialect, Dialect>> = { postgres, mysql, sqlite };
 

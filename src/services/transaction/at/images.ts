@@ -3,12 +3,12 @@
  * before (`old_`) and after (`new_`) a change. A column that was added while branches were open also gets a `had_`
  * marker, which is null in earlier changes.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import type { Query } from '../../../io/sql/query.js';
-import { read, runAll, type CatalogColumn, type Column, type Dialect, type TrackedTable } from './dialect.js';
-import { joinColumns } from './fragments.js';
-import { quoted, type TableName } from './names.js';
-import { isTypeCompatible, matchImages, type TableDescription } from './tracked-table.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { read, runAll, type CatalogColumn, type Column, type Dialect, type TrackedTable } from './dialect.ts';
+import { joinColumns } from './fragments.ts';
+import { quoted, type TableName } from './names.ts';
+import { isTypeCompatible, matchImages, type TableDescription } from './tracked-table.ts';
 
 /** The SQL definition of an image column. NULL is explicit because MySQL may default a timestamp column to NOT NULL. */
 const definition = (name: string, { imageType }: Column): string => `${name} ${imageType} NULL`;

@@ -2,19 +2,19 @@
  * Prepares a user's table for automatic undo (AT). Installing a table creates an undo table for the old and new values
  * (images) of changed rows, a lock table, and the triggers that fill both.
  */
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
-import type { Database } from '../../../io/sql/database.js';
-import { classifySqlError, fullReasonOf, hasCode, isForbidden } from '../../../io/sql/errors.js';
-import type { Query } from '../../../io/sql/query.js';
-import { statement } from '../../../io/sql/statement.js';
-import { isOurs, runAll, type Dialect, type LockTable, type TrackedTable, type Trigger } from './dialect.js';
-import { EVENTS } from './fragments.js';
-import { alterImages, createImages, isInUse, tableInUse } from './images.js';
-import { deleteOrphans, orphanedLocks } from './log.js';
-import { digestOf, LOG, parseName, SHARE_LOG_ADVICE, type TableName } from './names.js';
-import { describeTable, hasChangedColumns, type TableDescription } from './tracked-table.js';
-import { triggerWarnings } from './user-triggers.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { classifySqlError, fullReasonOf, hasCode, isForbidden } from '../../../io/sql/errors.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { statement } from '../../../io/sql/statement.ts';
+import { isOurs, runAll, type Dialect, type LockTable, type TrackedTable, type Trigger } from './dialect.ts';
+import { EVENTS } from './fragments.ts';
+import { alterImages, createImages, isInUse, tableInUse } from './images.ts';
+import { deleteOrphans, orphanedLocks } from './log.ts';
+import { digestOf, LOG, parseName, SHARE_LOG_ADVICE, type TableName } from './names.ts';
+import { describeTable, hasChangedColumns, type TableDescription } from './tracked-table.ts';
+import { triggerWarnings } from './user-triggers.ts';
 
 /** Options of an {@link Installer}. */
 export interface InstallerOptions extends LogOptions {

@@ -3,11 +3,11 @@
  * change of a transaction branch. The row's old and new values (images) are in its table's undo table, under the same
  * number.
  */
-import type { Query } from '../../../io/sql/query.js';
-import { statement } from '../../../io/sql/statement.js';
-import type { BranchNames } from '../finish.js';
-import { ALL_ROWS, read, type Dialect } from './dialect.js';
-import { LOG, parseName, type TableName } from './names.js';
+import type { Query } from '../../../io/sql/query.ts';
+import { statement } from '../../../io/sql/statement.ts';
+import type { BranchNames } from '../finish.ts';
+import { ALL_ROWS, read, type Dialect } from './dialect.ts';
+import { LOG, parseName, type TableName } from './names.ts';
 
 /** The sequence numbers of a branch's changes to one table. */
 export interface TableLog {

@@ -1,9 +1,9 @@
 /**
  * The names of the helper tables that automatic undo (AT) creates, and the parsing and quoting of users' table names.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { hashKey128 } from '../../../base/hashing/key.js';
-import type { SqlDialect } from '../../../io/sql/database.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { hashKey128 } from '../../../base/hashing/key.ts';
+import type { SqlDialect } from '../../../io/sql/database.ts';
 
 /** The log table, which assigns sequence numbers to the changes of all branches. */
 export const LOG = 'quorate_undo';

@@ -2,17 +2,17 @@
  * Keeps automatic undo working across schema migrations. Installing a table creates triggers for its current columns,
  * so a migrated table must be installed again, or some of its changes would not be recorded.
  */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { causesOf } from '../../../base/core/reason.js';
-import type { Database } from '../../../io/sql/database.js';
-import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.js';
-import type { Query } from '../../../io/sql/query.js';
-import { nameOf, type BranchNames } from '../finish.js';
-import type { Change } from './changes.js';
-import type { Dialect, TouchedTable } from './dialect.js';
-import type { Installer } from './installer.js';
-import { parseName, type TableName } from './names.js';
-import { isTransientUndoError, undoRefused } from './undo.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { causesOf } from '../../../base/core/reason.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { nameOf, type BranchNames } from '../finish.ts';
+import type { Change } from './changes.ts';
+import type { Dialect, TouchedTable } from './dialect.ts';
+import type { Installer } from './installer.ts';
+import { parseName, type TableName } from './names.ts';
+import { isTransientUndoError, undoRefused } from './undo.ts';
 
 /** Thrown to roll back a branch whose work the triggers may have recorded only in part. */
 class OutdatedTablesError extends Error {

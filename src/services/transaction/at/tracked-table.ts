@@ -2,11 +2,11 @@
  * Compares a user's table with the undo and lock tables that were created to record its changes, to find added, dropped
  * and renamed columns.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { encoder } from '../../../base/core/utf8.js';
-import type { Query } from '../../../io/sql/query.js';
-import type { CatalogColumn, Column, Dialect, TrackedTable } from './dialect.js';
-import { quoted, type TableName } from './names.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import type { CatalogColumn, Column, Dialect, TrackedTable } from './dialect.ts';
+import { quoted, type TableName } from './names.ts';
 
 /** A user's table as it is now, and its helper tables as of the last installation. */
 export interface TableDescription {

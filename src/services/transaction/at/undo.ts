@@ -2,11 +2,11 @@
  * Rolls back a committed transaction branch, from the old and new row values (images) that triggers recorded for each
  * of its changes.
  */
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.js';
-import type { Query } from '../../../io/sql/query.js';
-import { nameOf, type BranchNames } from '../finish.js';
-import { changedByOthers, inverseOf, joinReplacements, readChanges, planRepairs, type Change } from './changes.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { nameOf, type BranchNames } from '../finish.ts';
+import { changedByOthers, inverseOf, joinReplacements, readChanges, planRepairs, type Change } from './changes.ts';
 import {
   isTrue,
   read,
@@ -16,12 +16,12 @@ import {
   type RestoreStep,
   type Side,
   type TrackedTable,
-} from './dialect.js';
-import { hasKey } from './fragments.js';
-import { inChunks, mergeTableAliases, readLog, type TableLog } from './log.js';
-import type { TableName } from './names.js';
-import { describeTable } from './tracked-table.js';
-import { onlyObstructsUndo } from './user-triggers.js';
+} from './dialect.ts';
+import { hasKey } from './fragments.ts';
+import { inChunks, mergeTableAliases, readLog, type TableLog } from './log.ts';
+import type { TableName } from './names.ts';
+import { describeTable } from './tracked-table.ts';
+import { onlyObstructsUndo } from './user-triggers.ts';
 
 /**
  * How an undo replays the changes. `backward` reverts the newest first. `forward` reverts the oldest first, which suits

@@ -1,6 +1,6 @@
-import type { Query } from '../../../io/sql/query.js';
-import { isOurs, type Dialect, type Trigger } from './dialect.js';
-import { parseName, type TableName } from './names.js';
+import type { Query } from '../../../io/sql/query.ts';
+import { isOurs, type Dialect, type Trigger } from './dialect.ts';
+import { parseName, type TableName } from './names.ts';
 
 // Predicts whether a user's own triggers will interfere when a transaction branch is undone. A table is installed if
 // its changes are recorded for undo. The checks scan a trigger's body, so they miss anything done in functions that it

@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { retryForever } from '../../../base/waiting/index.js';
-import type { CommitCommand } from './protocol.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { retryForever } from '../../../base/waiting/index.ts';
+import type { CommitCommand } from './protocol.ts';
 
 /** Passes the result of a call to the state machine of the commit protocol. */
 export type SubmitCommand = (command: CommitCommand) => void;

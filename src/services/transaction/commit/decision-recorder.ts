@@ -1,5 +1,5 @@
-import type { DecisionLog, DecisionRecord } from './protocol.js';
-import type { SubmitCommand, BackgroundRetries, ReportProblem } from './background-retries.js';
+import type { DecisionLog, DecisionRecord } from './protocol.ts';
+import type { SubmitCommand, BackgroundRetries, ReportProblem } from './background-retries.ts';
 
 /**
  * How many consecutive calls to the decision log must fail before the error is reported. With backoff that takes 3 to 6

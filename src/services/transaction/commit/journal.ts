@@ -1,13 +1,13 @@
 /** Persists the state of a commit node in its journal, and restores it after a restart. */
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import type { Journal } from '../../../base/core/journal.js';
-import type { Report } from '../../../base/core/report.js';
-import { decodeBlocks } from '../../../io/driver/blocks.js';
-import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.js';
-import { replayGroup } from '../../../io/driver/replay-group.js';
-import type { CommitProtocol } from './protocol.js';
-import { parseSettlement, Settlements, type Settlement, type SettlementRecord } from './settlements.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import type { Journal } from '../../../base/core/journal.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { decodeBlocks } from '../../../io/driver/blocks.ts';
+import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.ts';
+import { replayGroup } from '../../../io/driver/replay-group.ts';
+import type { CommitProtocol } from './protocol.ts';
+import { parseSettlement, Settlements, type Settlement, type SettlementRecord } from './settlements.ts';
 
 /** The number of bytes appended between checkpoints. A checkpoint replaces the records with the open transactions. */
 const CHECKPOINT_EVERY_BYTES = 4 * 1024 * 1024;

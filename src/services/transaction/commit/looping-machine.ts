@@ -2,13 +2,13 @@
  * The base classes of the commit protocols' state machines. Each node has two roles, coordinator and participant, and
  * both resend unanswered messages in periodic retry rounds.
  */
-import { BaseMachine } from '../../../base/core/base-machine.js';
-import type { Input } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { isEmpty } from './commit-history.js';
-import type { HeuristicOutcome, Vote } from './participant.js';
-import type { CommitCommand, CommitOutput, JournalLost } from './protocol.js';
+import { BaseMachine } from '../../../base/core/base-machine.ts';
+import type { Input } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { isEmpty } from './commit-history.ts';
+import type { HeuristicOutcome, Vote } from './participant.ts';
+import type { CommitCommand, CommitOutput, JournalLost } from './protocol.ts';
 
 /** The state that a {@link LoopingMachine} requires. */
 interface RoundState {

@@ -2,11 +2,11 @@
  * Validators and parsers for the values that all commit protocols share: transaction names, participant lists, votes
  * and decisions.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkList } from '../../../base/core/options.js';
-import { nodeId, parseList, type Parse } from '../../../replication/consensus/fields.js';
-import type { CommitDecision, HeuristicOutcome, Vote } from './participant.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkList } from '../../../base/core/options.ts';
+import { nodeId, parseList, type Parse } from '../../../replication/consensus/fields.ts';
+import type { CommitDecision, HeuristicOutcome, Vote } from './participant.ts';
 
 /** The most participants that a transaction may have. */
 export const MAX_PARTICIPANTS = 64;

@@ -1,12 +1,12 @@
-import type { FixedMembers } from '../../../base/core/members.js';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
-import type { ReportOptions } from '../../../base/core/report.js';
-import { checkMethods } from '../../../io/driver/check-methods.js';
-import { setAddresses } from '../../../io/driver/member-addresses.js';
-import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../io/driver/node-options.js';
-import type { Participant } from './participant.js';
-import type { AnyCommitProtocol } from './protocol.js';
-import { twoPhaseCommit } from './two-phase/protocol.js';
+import type { FixedMembers } from '../../../base/core/members.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import type { ReportOptions } from '../../../base/core/report.ts';
+import { checkMethods } from '../../../io/driver/check-methods.ts';
+import { setAddresses } from '../../../io/driver/member-addresses.ts';
+import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../io/driver/node-options.ts';
+import type { Participant } from './participant.ts';
+import type { AnyCommitProtocol } from './protocol.ts';
+import { twoPhaseCommit } from './two-phase/protocol.ts';
 
 /** Options of a `CommitNode`. */
 export interface CommitNodeOptions extends NodeOptions, ReportOptions {

@@ -1,25 +1,25 @@
-import { copyData } from '../../../base/core/copy-data.js';
-import { ClosedError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkBoolean, checkOptionKeys } from '../../../base/core/options.js';
-import { reporter, warn, type Report } from '../../../base/core/report.js';
-import { systemSeed } from '../../../base/core/system.js';
-import { holdProcessUntil } from '../../../base/waiting/index.js';
-import { Lifetime } from '../../../base/waiting/lifetime.js';
-import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
-import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { MemberListCheck } from '../../../io/driver/member-list-check.js';
-import { callListeners, emitFailure } from '../../../io/driver/node-events.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
-import type { Requests } from '../../../io/requests/request.js';
-import { CommitJournal, requireSameProtocol } from './journal.js';
-import { checkParticipants, checkTransaction } from './names.js';
-import { resolveCommitNodeOptions, type CommitNodeOptions, type ResolvedCommitNodeOptions } from './node-options.js';
-import { askForOutcome, serveOperators } from './operator.js';
-import { searchOutcome, type KnownOutcome } from './outcome-search.js';
-import { outcomeOf, recordOutcome, type Outcomes } from './outcomes.js';
-import type { CommitDecision } from './participant.js';
+import { copyData } from '../../../base/core/copy-data.ts';
+import { ClosedError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkBoolean, checkOptionKeys } from '../../../base/core/options.ts';
+import { reporter, warn, type Report } from '../../../base/core/report.ts';
+import { systemSeed } from '../../../base/core/system.ts';
+import { holdProcessUntil } from '../../../base/waiting/index.ts';
+import { Lifetime } from '../../../base/waiting/lifetime.ts';
+import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.ts';
+import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
+import { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import { callListeners, emitFailure } from '../../../io/driver/node-events.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.ts';
+import type { Requests } from '../../../io/requests/request.ts';
+import { CommitJournal, requireSameProtocol } from './journal.ts';
+import { checkParticipants, checkTransaction } from './names.ts';
+import { resolveCommitNodeOptions, type CommitNodeOptions, type ResolvedCommitNodeOptions } from './node-options.ts';
+import { askForOutcome, serveOperators } from './operator.ts';
+import { searchOutcome, type KnownOutcome } from './outcome-search.ts';
+import { outcomeOf, recordOutcome, type Outcomes } from './outcomes.ts';
+import type { CommitDecision } from './participant.ts';
 import type {
   CommitCommand,
   CommitOutput,
@@ -27,11 +27,11 @@ import type {
   CommitStatus,
   HeuristicReport,
   JournalLost,
-} from './protocol.js';
-import { DecisionRecorder } from './decision-recorder.js';
-import { BackgroundRetries, type ReportProblem } from './background-retries.js';
-import { ResourceManager, type StuckTransaction } from './resource.js';
-import { checkSettlement, type Settlement } from './settlements.js';
+} from './protocol.ts';
+import { DecisionRecorder } from './decision-recorder.ts';
+import { BackgroundRetries, type ReportProblem } from './background-retries.ts';
+import { ResourceManager, type StuckTransaction } from './resource.ts';
+import { checkSettlement, type Settlement } from './settlements.ts';
 
 /** The events of a {@link CommitNode}, with the arguments of their listeners. */
 export interface CommitNodeEvents {

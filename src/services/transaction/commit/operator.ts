@@ -1,19 +1,19 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
-import { systemClock } from '../../../base/core/system.js';
-import type { Channel, Transport } from '../../../base/core/transport.js';
-import { retryTemporary } from '../../../base/waiting/index.js';
-import { groupChannelName } from '../../../io/driver/group.js';
-import { openRequests, type Requests } from '../../../io/requests/request.js';
-import type { ResolvedCommitNodeOptions } from './node-options.js';
-import type { CommitNode, CommitNodeStatus } from './node.js';
-import { checkTransaction, decision as parseDecision } from './names.js';
-import type { KnownOutcome } from './outcome-search.js';
-import type { CommitDecision } from './participant.js';
-import type { WaitingTransaction } from './protocol.js';
-import type { Settlement } from './settlements.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import type { Channel, Transport } from '../../../base/core/transport.ts';
+import { retryTemporary } from '../../../base/waiting/index.ts';
+import { groupChannelName } from '../../../io/driver/group.ts';
+import { openRequests, type Requests } from '../../../io/requests/request.ts';
+import type { ResolvedCommitNodeOptions } from './node-options.ts';
+import type { CommitNode, CommitNodeStatus } from './node.ts';
+import { checkTransaction, decision as parseDecision } from './names.ts';
+import type { KnownOutcome } from './outcome-search.ts';
+import type { CommitDecision } from './participant.ts';
+import type { WaitingTransaction } from './protocol.ts';
+import type { Settlement } from './settlements.ts';
 
 /** The status of a `CommitNode`, as a remote operator sees it. */
 export interface CommitNodeReport extends Pick<CommitNodeStatus, 'inDoubt' | 'stuck'> {

@@ -2,11 +2,11 @@
  * Answers a retry of `commit` from the records of the participants. It starts no new attempt: a participant votes no on
  * a transaction that it has finished and forgotten, so a new attempt cannot tell an abort from an old commit.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { sleepInBackground } from '../../../base/waiting/index.js';
-import type { CommitDecision } from './participant.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { sleepInBackground } from '../../../base/waiting/index.ts';
+import type { CommitDecision } from './participant.ts';
 
 /** A node's knowledge of a transaction. `pending`: ask again. `unknown`: the node has no record of it. */
 export type KnownOutcome = CommitDecision | 'pending' | 'unknown';

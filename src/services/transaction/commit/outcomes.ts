@@ -5,8 +5,8 @@
  * because a participant votes no on a transaction that it has already finished. So every role looks a transaction up
  * here before treating it as new. A transaction that is not found has an unknown outcome; it did not necessarily abort.
  */
-import { addToHistory, emptyHistory, findInHistory, isEmpty, type CommitHistory } from './commit-history.js';
-import type { CommitDecision } from './participant.js';
+import { addToHistory, emptyHistory, findInHistory, isEmpty, type CommitHistory } from './commit-history.ts';
+import type { CommitDecision } from './participant.ts';
 
 /** The part of a protocol's state that outlives its transactions. Each history is bounded separately. */
 export interface Outcomes {

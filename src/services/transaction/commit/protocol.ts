@@ -1,6 +1,6 @@
-import type { Machine } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { CommitDecision, HeuristicOutcome, Vote } from './participant.js';
+import type { Machine } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { CommitDecision, HeuristicOutcome, Vote } from './participant.ts';
 
 /** The input from a `CommitNode` to its protocol machine: requests, and answers to the machine's outputs. */
 export type CommitCommand =

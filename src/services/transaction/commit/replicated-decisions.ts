@@ -2,21 +2,21 @@
  * A decision log for commit protocols, kept on a replicated log so that another coordinator can take over after a
  * crash.
  */
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { copyData } from '../../../base/core/copy-data.js';
-import { decodeBlocks } from '../../../io/driver/blocks.js';
-import { recordChunks } from '../../../io/driver/record-checkpoints.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import { copyData } from '../../../base/core/copy-data.ts';
+import { decodeBlocks } from '../../../io/driver/blocks.ts';
+import { recordChunks } from '../../../io/driver/record-checkpoints.ts';
 import {
   count,
   parseFields,
   parseKind,
   type FieldParsers,
   type ParsersByType,
-} from '../../../replication/consensus/fields.js';
-import type { ReplicatedLog } from '../../../replication/log/replicated-log.js';
-import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.js';
-import { decision, participants, transaction } from './names.js';
-import type { DecisionLog, DecisionRecord } from './protocol.js';
+} from '../../../replication/consensus/fields.ts';
+import type { ReplicatedLog } from '../../../replication/log/replicated-log.ts';
+import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.ts';
+import { decision, participants, transaction } from './names.ts';
+import type { DecisionLog, DecisionRecord } from './protocol.ts';
 
 /**
  * How many finished decisions are collected before the previous batch (generation) is evicted. The table thus retains

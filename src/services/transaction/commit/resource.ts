@@ -1,11 +1,11 @@
-import { asOneCall } from '../../../base/core/outcome.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { CommitJournal } from './journal.js';
-import type { KnownOutcome } from './outcome-search.js';
-import { outcomeOf, recordOutcome, type Outcomes } from './outcomes.js';
-import type { CommitDecision, Ending, HeuristicOutcome, Participant, Vote } from './participant.js';
-import { wrapError, type SubmitCommand, type BackgroundRetries, type ReportProblem } from './background-retries.js';
-import type { Settlement } from './settlements.js';
+import { asOneCall } from '../../../base/core/outcome.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { CommitJournal } from './journal.ts';
+import type { KnownOutcome } from './outcome-search.ts';
+import { outcomeOf, recordOutcome, type Outcomes } from './outcomes.ts';
+import type { CommitDecision, Ending, HeuristicOutcome, Participant, Vote } from './participant.ts';
+import { wrapError, type SubmitCommand, type BackgroundRetries, type ReportProblem } from './background-retries.ts';
+import type { Settlement } from './settlements.ts';
 
 /** A transaction that a participant keeps failing to commit or abort. The node keeps retrying. */
 export interface StuckTransaction {

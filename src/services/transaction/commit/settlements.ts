@@ -1,7 +1,7 @@
-import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import { parseKind, type ParsersByType, type Parse } from '../../../replication/consensus/fields.js';
-import { decision, oneOf, transaction } from './names.js';
-import type { CommitDecision } from './participant.js';
+import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
+import { parseKind, type ParsersByType, type Parse } from '../../../replication/consensus/fields.ts';
+import { decision, oneOf, transaction } from './names.ts';
+import type { CommitDecision } from './participant.ts';
 
 /** An audit record of a transaction that an operator ended by hand on a node, before that node knew the decision. */
 export interface Settlement {

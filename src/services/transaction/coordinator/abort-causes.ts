@@ -1,12 +1,12 @@
 /** Tells the intended aborts of a saga from those that a bug or an outage has caused. */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { causesOf } from '../../../base/core/reason.js';
-import { fullReasonOf } from '../../../io/sql/errors.js';
-import { StepErrorCodec } from './error-codec.js';
-import { storedError, TransactionAbortedError } from './errors.js';
-import type { SagaLedger } from './ledger.js';
-import type { AnySaga } from './saga.js';
-import type { ExecutedStep } from './step.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { causesOf } from '../../../base/core/reason.ts';
+import { fullReasonOf } from '../../../io/sql/errors.ts';
+import { StepErrorCodec } from './error-codec.ts';
+import { storedError, TransactionAbortedError } from './errors.ts';
+import type { SagaLedger } from './ledger.ts';
+import type { AnySaga } from './saga.ts';
+import type { ExecutedStep } from './step.ts';
 
 const INTENDED_CODES: readonly string[] = ['final', 'time-limit', 'aborted-by-operator'];
 

@@ -1,8 +1,8 @@
 /** The stored links between a child saga and its parent. See `children.ts`. */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { CHILD_ENDED, CHILD_WAKE } from '../records.js';
-import { hasEnded, type TransactionRecord, type TransactionStore } from '../store/store.js';
-import { changeTransaction, isSuspended } from './requests.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { CHILD_ENDED, CHILD_WAKE } from '../records.ts';
+import { hasEnded, type TransactionRecord, type TransactionStore } from '../store/store.ts';
+import { changeTransaction, isSuspended } from './requests.ts';
 
 type Parent = NonNullable<TransactionRecord['parent']>;
 

@@ -3,20 +3,20 @@
  * decision and finished its steps, it writes its result into a record of the parent, and only then ends. The parent
  * waits for that record as it waits for an event.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { hashKey128 } from '../../../base/hashing/key.js';
-import { CHILD_ENDED, CHILD_STARTED, CHILD_STOPPED, CHILD_WAKE, storedName } from '../records.js';
-import { hasEnded, type TransactionRecord } from '../store/store.js';
-import { endingOf, parentOf, withParent, type ChildEnding } from './child-records.js';
-import type { StepBeginRecord } from './history.js';
-import type { SagaLedger } from './ledger.js';
-import { TransactionOperator } from './operator.js';
-import type { CoordinatorSettings } from './options.js';
-import { enqueue } from './requests.js';
-import { valueOf, type StoredResult } from './results.js';
-import type { AnySaga } from './saga.js';
-import type { ExecutedStep } from './step.js';
-import { abortError } from './waiters.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { hashKey128 } from '../../../base/hashing/key.ts';
+import { CHILD_ENDED, CHILD_STARTED, CHILD_STOPPED, CHILD_WAKE, storedName } from '../records.ts';
+import { hasEnded, type TransactionRecord } from '../store/store.ts';
+import { endingOf, parentOf, withParent, type ChildEnding } from './child-records.ts';
+import type { StepBeginRecord } from './history.ts';
+import type { SagaLedger } from './ledger.ts';
+import { TransactionOperator } from './operator.ts';
+import type { CoordinatorSettings } from './options.ts';
+import { enqueue } from './requests.ts';
+import { valueOf, type StoredResult } from './results.ts';
+import type { AnySaga } from './saga.ts';
+import type { ExecutedStep } from './step.ts';
+import { abortError } from './waiters.ts';
 
 /** The arguments of `step.child`. */
 export interface ChildCall {

@@ -1,5 +1,5 @@
-import type { SagaLedger } from './ledger.js';
-import { causesOf, type ExecutedStep } from './step.js';
+import type { SagaLedger } from './ledger.ts';
+import { causesOf, type ExecutedStep } from './step.ts';
 
 /**
  * Detects that a saga function has changed since it wrote a transaction's history, in one of two ways: it reorders

@@ -3,12 +3,12 @@
  * The loser is inferred from how its promise is used, which fails in `async` helpers and transpiled code. `step.select`
  * needs none of this, so do not extend it.
  */
-import { warn } from '../../../base/core/report.js';
-import { eventRecordName } from './events.js';
-import type { SagaLedger } from './ledger.js';
-import type { CoordinatorSettings } from './options.js';
-import type { ExecutedStep } from './step.js';
-import type { WaitCall } from './wait-call.js';
+import { warn } from '../../../base/core/report.ts';
+import { eventRecordName } from './events.ts';
+import type { SagaLedger } from './ledger.ts';
+import type { CoordinatorSettings } from './options.ts';
+import type { ExecutedStep } from './step.ts';
+import type { WaitCall } from './wait-call.ts';
 
 /** Whether a wait lost its race, so that no code will ever receive its outcome, and the saga has not reacted to it. */
 const isAbandoned = ({ promise, step }: WaitCall): boolean => promise.hasLost && !step.wasOutcomeActedOn;

@@ -4,10 +4,10 @@
  * are retried. A real bug still aborts its saga, only later. `Coordinator.work` needs none of this, so do not extend
  * it.
  */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { causesOf } from '../../../base/core/reason.js';
-import type { AnySaga } from './saga.js';
-import type { Registration } from './workers.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { causesOf } from '../../../base/core/reason.ts';
+import type { AnySaga } from './saga.ts';
+import type { Registration } from './workers.ts';
 
 /** How long after a saga is registered the program is assumed to be still initializing. */
 const STARTING_MS = 300_000;

@@ -2,14 +2,14 @@
  * Implements `continueAsNew`, which keeps a long-lived saga's history small by restarting the saga function with a new
  * input and an empty history.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { ABORT, LISTEN, SUSPENSION, RUN, storedName } from '../records.js';
-import type { StepRecord, TransactionStore } from '../store/store.js';
-import { listEvents, withSlot, deduplicationKeyOf, parseEventQueues, eventRecordName } from './events.js';
-import type { SuspensionRecord, StoredRun } from './history.js';
-import type { SagaLedger } from './ledger.js';
-import type { AnySaga } from './saga.js';
-import { traceRecords } from './traced.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { ABORT, LISTEN, SUSPENSION, RUN, storedName } from '../records.ts';
+import type { StepRecord, TransactionStore } from '../store/store.ts';
+import { listEvents, withSlot, deduplicationKeyOf, parseEventQueues, eventRecordName } from './events.ts';
+import type { SuspensionRecord, StoredRun } from './history.ts';
+import type { SagaLedger } from './ledger.ts';
+import type { AnySaga } from './saga.ts';
+import { traceRecords } from './traced.ts';
 
 /** How many event keys from earlier runs are kept to detect redeliveries. */
 const MAX_RECEIVED_KEYS = 1000;

@@ -3,45 +3,45 @@
  * saga functions, and delivers the results to waiting callers. A wake is a notification that a transaction has changed
  * or ended, which triggers an early poll.
  */
-import type { Cancel } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { checkSignal, holdProcessUntil, unlessAborted, observeLease } from '../../../base/waiting/index.js';
-import { StoreCalls } from '../../../base/waiting/store-calls.js';
-import { addWork, closeAfterDrain, drainBackground } from '../../../base/waiting/work.js';
-import { outsideTrace } from '../../../io/requests/traced.js';
-import { checkName } from '../../../io/sql/table.js';
-import { storedName } from '../records.js';
-import { isLocal, type LocalStore, type TransactionHistory } from '../store/store.js';
-import { CHANGED, ENDED, flushWakes, wakeChannelOf, type WakeChannel } from '../store/wakes.js';
-import { DeferredCreation } from './deferred-creation.js';
-import { recordSagaStart, startupEndFor } from './compat.js';
-import { needsAttentionError, rethrowToCaller } from './errors.js';
-import { EventSender } from './event-sender.js';
-import { Housekeeping } from './housekeeping.js';
-import { TransactionOperator } from './operator.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { checkSignal, holdProcessUntil, unlessAborted, observeLease } from '../../../base/waiting/index.ts';
+import { StoreCalls } from '../../../base/waiting/store-calls.ts';
+import { addWork, closeAfterDrain, drainBackground } from '../../../base/waiting/work.ts';
+import { outsideTrace } from '../../../io/requests/traced.ts';
+import { checkName } from '../../../io/sql/table.ts';
+import { storedName } from '../records.ts';
+import { isLocal, type LocalStore, type TransactionHistory } from '../store/store.ts';
+import { CHANGED, ENDED, flushWakes, wakeChannelOf, type WakeChannel } from '../store/wakes.ts';
+import { DeferredCreation } from './deferred-creation.ts';
+import { recordSagaStart, startupEndFor } from './compat.ts';
+import { needsAttentionError, rethrowToCaller } from './errors.ts';
+import { EventSender } from './event-sender.ts';
+import { Housekeeping } from './housekeeping.ts';
+import { TransactionOperator } from './operator.ts';
 import {
   checkCoordinatorOptions,
   checkSagas,
   isSaga,
   type CoordinatorOptions,
   type CoordinatorSettings,
-} from './options.js';
-import { PollSchedule } from './poll-schedule.js';
-import { enqueue, unknownTransaction } from './requests.js';
-import { ResultReader } from './result-reader.js';
-import { encodeEvent, encodeResult } from './results.js';
-import type { RunOutcome } from './execution-end.js';
-import { SagaRun } from './run.js';
-import { type AnySaga, type Saga, type SendEventOptions } from './saga.js';
-import { initialHistory, requireSameRequest, type StartRequest } from './start-request.js';
-import { checkStepName } from './step.js';
-import { reportLostLease, SagaLeaseRenewer } from './lease-renewer.js';
-import { ResultWaiters } from './waiters.js';
-import { createWorker, Registrations, type Registration, type SagaWorker } from './workers.js';
-import type { CoordinatorStatus } from './status.js';
-import { traceStart } from './traced.js';
+} from './options.ts';
+import { PollSchedule } from './poll-schedule.ts';
+import { enqueue, unknownTransaction } from './requests.ts';
+import { ResultReader } from './result-reader.ts';
+import { encodeEvent, encodeResult } from './results.ts';
+import type { RunOutcome } from './execution-end.ts';
+import { SagaRun } from './run.ts';
+import { type AnySaga, type Saga, type SendEventOptions } from './saga.ts';
+import { initialHistory, requireSameRequest, type StartRequest } from './start-request.ts';
+import { checkStepName } from './step.ts';
+import { reportLostLease, SagaLeaseRenewer } from './lease-renewer.ts';
+import { ResultWaiters } from './waiters.ts';
+import { createWorker, Registrations, type Registration, type SagaWorker } from './workers.ts';
+import type { CoordinatorStatus } from './status.ts';
+import { traceStart } from './traced.ts';
 
 /** Options of a call that waits for a transaction. */
 export interface WaitOptions {

@@ -1,8 +1,8 @@
-import { isQuorateError } from '../../../base/core/errors.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { deferred } from '../../../base/waiting/index.js';
-import type { Query } from '../../../io/sql/query.js';
-import type { LocalStore, NewTransaction, TransactionRecord } from '../store/store.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { deferred } from '../../../base/waiting/index.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import type { LocalStore, NewTransaction, TransactionRecord } from '../store/store.ts';
 
 /**
  * Defers storing a new transaction, so that it can commit together with its first step. Stores it separately when that

@@ -2,14 +2,14 @@
  * Compensates failed steps while their saga continues. A compensation that waited for the end of the saga could undo a
  * later attempt at the same work.
  */
-import { deferred, waitAtMost } from '../../../base/waiting/index.js';
-import { needsAttentionError } from './errors.js';
-import { finishSteps, type FinishResult } from './finish.js';
-import type { SagaLedger } from './ledger.js';
-import type { CoordinatorSettings } from './options.js';
-import type { AnySaga } from './saga.js';
-import { GRACE_MS, hasTimeout, type ExecutedStep } from './step.js';
-import { needsEarlyCancel } from './unfinished-steps.js';
+import { deferred, waitAtMost } from '../../../base/waiting/index.ts';
+import { needsAttentionError } from './errors.ts';
+import { finishSteps, type FinishResult } from './finish.ts';
+import type { SagaLedger } from './ledger.ts';
+import type { CoordinatorSettings } from './options.ts';
+import type { AnySaga } from './saga.ts';
+import { GRACE_MS, hasTimeout, type ExecutedStep } from './step.ts';
+import { needsEarlyCancel } from './unfinished-steps.ts';
 
 /** The parts of an `Execution` that compensations use. */
 export interface CompensationHost {

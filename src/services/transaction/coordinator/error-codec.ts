@@ -3,7 +3,7 @@
  * the same path. Size is limited, and fields that may hold credentials are left out, unless the saga lists the error's
  * class in its `errors` option.
  */
-import { isDate } from '../../../base/core/date.js';
+import { isDate } from '../../../base/core/date.ts';
 import {
   ClosedError,
   errorClassOf,
@@ -13,14 +13,14 @@ import {
   OverloadedError,
   QuorateError,
   TimeoutError,
-} from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { isError } from '../../../base/core/reason.js';
-import { FinalError } from '../../../base/waiting/retry-decision.js';
-import { RequestError } from '../../../io/requests/request.js';
-import { storedValue, stringifyValue, valueOf, type StoredValue } from '../stored-value.js';
-import { TransactionAbortedError } from './errors.js';
-import { errorKeys, type AnySaga } from './saga.js';
+} from '../../../base/core/errors.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { isError } from '../../../base/core/reason.ts';
+import { FinalError } from '../../../base/waiting/retry-decision.ts';
+import { RequestError } from '../../../io/requests/request.ts';
+import { storedValue, stringifyValue, valueOf, type StoredValue } from '../stored-value.ts';
+import { TransactionAbortedError } from './errors.ts';
+import { errorKeys, type AnySaga } from './saga.ts';
 
 /**
  * The stored form of a value that a step threw. The inherited `bigints` and `dates` list where `data` holds values of

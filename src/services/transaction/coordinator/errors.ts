@@ -2,22 +2,22 @@
  * Classifies the errors of saga steps (whether to retry, and whether the step may have taken effect), and converts
  * errors to and from their stored form.
  */
-import { withCallerStack } from '../../../base/core/caller-stack.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { sharedWeakMap, sharedWeakSet } from '../../../base/core/copies.js';
-import { meaningOf } from '../../../base/core/error-meaning.js';
-import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
-import { isDefiniteRefusal } from '../../../base/core/outcome.js';
-import { causesOf, isError, reasonOf } from '../../../base/core/reason.js';
-import type { WarningOwner } from '../../../base/core/report.js';
-import { isFailedResponse } from '../../../base/core/response.js';
-import { parseRetryAfter } from '../../../base/core/system.js';
-import { FinalError } from '../../../base/waiting/retry-decision.js';
-import { fullReasonOf, isPermanent } from '../../../io/sql/errors.js';
-import { warnIfRedirected } from '../messages/message.js';
-import { storedValue, valueOf, type StoredValue } from '../stored-value.js';
-import type { Effect } from './step.js';
-import type { SerializedStepError } from './error-codec.js';
+import { withCallerStack } from '../../../base/core/caller-stack.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { sharedWeakMap, sharedWeakSet } from '../../../base/core/copies.ts';
+import { meaningOf } from '../../../base/core/error-meaning.ts';
+import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.ts';
+import { isDefiniteRefusal } from '../../../base/core/outcome.ts';
+import { causesOf, isError, reasonOf } from '../../../base/core/reason.ts';
+import type { WarningOwner } from '../../../base/core/report.ts';
+import { isFailedResponse } from '../../../base/core/response.ts';
+import { parseRetryAfter } from '../../../base/core/system.ts';
+import { FinalError } from '../../../base/waiting/retry-decision.ts';
+import { fullReasonOf, isPermanent } from '../../../io/sql/errors.ts';
+import { warnIfRedirected } from '../messages/message.ts';
+import { storedValue, valueOf, type StoredValue } from '../stored-value.ts';
+import type { Effect } from './step.ts';
+import type { SerializedStepError } from './error-codec.ts';
 
 /**
  * The transaction was aborted, and all its steps were compensated. Code `transaction-aborted`; `cause` is the error

@@ -2,15 +2,15 @@
  * Implements `Coordinator.send`. Each event name has a queue of numbered, write-once records (slots), and an event goes
  * into the first empty slot. See `events.ts`.
  */
-import { OverloadedError } from '../../../base/core/errors.js';
-import { asOneCall, type TrackWrite } from '../../../base/core/outcome.js';
-import { warn } from '../../../base/core/report.js';
-import { MARK } from '../records.js';
-import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.js';
-import { listEvents, withSlot, deduplicationKeyOf, parseEventQueues, eventRecordName, timesOut } from './events.js';
-import { History, type StoredEvent, type StoredWait } from './history.js';
-import type { CoordinatorSettings } from './options.js';
-import { changeTransaction, isSuspended } from './requests.js';
+import { OverloadedError } from '../../../base/core/errors.ts';
+import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
+import { warn } from '../../../base/core/report.ts';
+import { MARK } from '../records.ts';
+import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.ts';
+import { listEvents, withSlot, deduplicationKeyOf, parseEventQueues, eventRecordName, timesOut } from './events.ts';
+import { History, type StoredEvent, type StoredWait } from './history.ts';
+import type { CoordinatorSettings } from './options.ts';
+import { changeTransaction, isSuspended } from './requests.ts';
 
 /** How many events of one name may be unread. */
 const MAX_UNREAD = 1000;

@@ -4,10 +4,10 @@
  * writer takes the first empty slot, so the first write wins a race between an event and a timeout. Sequence numbers
  * order the events of all queues, which together are the transaction's inbox.
  */
-import { checksumOf } from '../checksum.js';
-import { EVENT, MARK } from '../records.js';
-import type { StepRecord } from '../store/store.js';
-import type { StoredEvent } from './history.js';
+import { checksumOf } from '../checksum.ts';
+import { EVENT, MARK } from '../records.ts';
+import type { StepRecord } from '../store/store.ts';
+import type { StoredEvent } from './history.ts';
 
 /** Longer event values are deduplicated by their checksum. */
 const MAX_KEY_LENGTH = 128;

@@ -2,20 +2,20 @@
  * The last phase of a saga: once the decision to commit or abort is made, runs the confirmations and compensations of
  * its steps.
  */
-import { runObserved, sleepInBackground } from '../../../base/waiting/index.js';
-import { FinalError } from '../../../base/waiting/retry-decision.js';
-import { fullReasonOf } from '../../../io/sql/errors.js';
-import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from '../branch.js';
-import { finishedMark } from '../records.js';
-import type { StepRecord } from '../store/store.js';
-import { checkResponse, isNonRetryable } from './errors.js';
-import { watchForHang } from './hung-calls.js';
-import type { SagaLedger } from './ledger.js';
-import type { CoordinatorSettings } from './options.js';
-import type { SagaOptions } from './saga.js';
-import { requestedDelayMs, createStepContext, stepBackoffMs, type ExecutedStep } from './step.js';
-import { isHeld } from './votes.js';
-import { traceStep } from './traced.js';
+import { runObserved, sleepInBackground } from '../../../base/waiting/index.ts';
+import { FinalError } from '../../../base/waiting/retry-decision.ts';
+import { fullReasonOf } from '../../../io/sql/errors.ts';
+import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from '../branch.ts';
+import { finishedMark } from '../records.ts';
+import type { StepRecord } from '../store/store.ts';
+import { checkResponse, isNonRetryable } from './errors.ts';
+import { watchForHang } from './hung-calls.ts';
+import type { SagaLedger } from './ledger.ts';
+import type { CoordinatorSettings } from './options.ts';
+import type { SagaOptions } from './saga.ts';
+import { requestedDelayMs, createStepContext, stepBackoffMs, type ExecutedStep } from './step.ts';
+import { isHeld } from './votes.ts';
+import { traceStep } from './traced.ts';
 
 /** The result of confirming or compensating steps. */
 export interface FinishResult {

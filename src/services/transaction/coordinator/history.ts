@@ -5,7 +5,7 @@
  * A coordinator works on a transaction under a claim (a lease), whose token increases each time the transaction is
  * claimed. A coordinator that releases its claim stores a suspension record; one that crashes does not.
  */
-import type { BranchKind } from '../branch.js';
+import type { BranchKind } from '../branch.ts';
 import {
   ABORT,
   BEGIN,
@@ -19,10 +19,10 @@ import {
   RETRY,
   RUN,
   TRACE,
-} from '../records.js';
-import type { StepRecord, TransactionHistory } from '../store/store.js';
-import type { StoredResult } from './results.js';
-import type { StepTrait, Effect, StepProgress } from './step.js';
+} from '../records.ts';
+import type { StepRecord, TransactionHistory } from '../store/store.ts';
+import type { StoredResult } from './results.ts';
+import type { StepTrait, Effect, StepProgress } from './step.ts';
 
 /**
  * The saga's timeout is stored in the first begin record, outcome or suspension record of each run, and again whenever

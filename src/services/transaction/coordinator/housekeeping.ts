@@ -1,8 +1,8 @@
-import { parseStoredName } from '../records.js';
-import { overdueNamesByCount } from '../store/fallbacks.js';
-import { needsAttentionError } from './errors.js';
-import type { CoordinatorSettings } from './options.js';
-import type { Registrations } from './workers.js';
+import { parseStoredName } from '../records.ts';
+import { overdueNamesByCount } from '../store/fallbacks.ts';
+import { needsAttentionError } from './errors.ts';
+import type { CoordinatorSettings } from './options.ts';
+import type { Registrations } from './workers.ts';
 
 const HOUSEKEEPING_INTERVAL_MS = 60_000;
 

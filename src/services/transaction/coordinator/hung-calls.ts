@@ -1,14 +1,14 @@
 /** Reports a compensation or confirmation that does not return, and lets an operator's retry interrupt it. */
-import { QuorateError } from '../../../base/core/errors.js';
-import { asInterruption } from '../../../base/core/interruption.js';
-import { after, linkAbort, sleepInBackground, unlessAborted } from '../../../base/waiting/index.js';
-import { FinalError } from '../../../base/waiting/retry-decision.js';
-import { storableReason } from '../../../io/sql/table.js';
-import { RETRY } from '../records.js';
-import { readWokenIds } from '../store/fallbacks.js';
-import { needsAttentionError } from './errors.js';
-import type { SagaLedger } from './ledger.js';
-import type { CoordinatorSettings } from './options.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { asInterruption } from '../../../base/core/interruption.ts';
+import { after, linkAbort, sleepInBackground, unlessAborted } from '../../../base/waiting/index.ts';
+import { FinalError } from '../../../base/waiting/retry-decision.ts';
+import { storableReason } from '../../../io/sql/table.ts';
+import { RETRY } from '../records.ts';
+import { readWokenIds } from '../store/fallbacks.ts';
+import { needsAttentionError } from './errors.ts';
+import type { SagaLedger } from './ledger.ts';
+import type { CoordinatorSettings } from './options.ts';
 
 /** After this long, a call counts as hung. */
 const HUNG_MS = 300_000;

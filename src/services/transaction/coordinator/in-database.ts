@@ -2,12 +2,12 @@
  * Saga steps (branches) that change a SQL database. A fence is a deduplication table in that database. Each operation
  * writes a row to it in the same transaction as its work, which detects repeated and reordered calls.
  */
-import { isInstance } from '../../../base/core/copies.js';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { FinalError } from '../../../base/waiting/retry-decision.js';
-import { handlerTransaction, withinHandlerQuota } from '../../../io/sql/handler-share.js';
-import type { Query } from '../../../io/sql/query.js';
+import { isInstance } from '../../../base/core/copies.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { FinalError } from '../../../base/waiting/retry-decision.ts';
+import { handlerTransaction, withinHandlerQuota } from '../../../io/sql/handler-share.ts';
+import type { Query } from '../../../io/sql/query.ts';
 import {
   alwaysCancelled,
   branchKinds,
@@ -16,9 +16,9 @@ import {
   jointWorks,
   type BranchContext,
   type RecallingBranch,
-} from '../branch.js';
-import { BranchFence, type FenceAnswer, type FencedOperation } from '../fence.js';
-import { checkResult } from './results.js';
+} from '../branch.ts';
+import { BranchFence, type FenceAnswer, type FencedOperation } from '../fence.ts';
+import { checkResult } from './results.ts';
 
 /** What a branch does in a database. Each function runs in its own transaction. */
 export interface DatabaseWork<Result> {

@@ -3,8 +3,8 @@
  * positions (slots) count from 1. A slot holds an event, or a marker for a timeout or for the end of the queue. See
  * `events.ts`.
  */
-import { CHILD_ENDED, LISTEN } from '../records.js';
-import type { StepRecord } from '../store/store.js';
+import { CHILD_ENDED, LISTEN } from '../records.ts';
+import type { StepRecord } from '../store/store.ts';
 import {
   bySendOrder,
   CLOSING_MARKER,
@@ -13,11 +13,11 @@ import {
   parseEventQueues,
   eventRecordName,
   type QueuedEvent,
-} from './events.js';
-import type { EventRef, StoredEvent } from './history.js';
-import type { SagaLedger } from './ledger.js';
-import { valueOf, type StoredResult } from './results.js';
-import type { SagaEvent } from './select.js';
+} from './events.ts';
+import type { EventRef, StoredEvent } from './history.ts';
+import type { SagaLedger } from './ledger.ts';
+import { valueOf, type StoredResult } from './results.ts';
+import type { SagaEvent } from './select.ts';
 
 /** The events of a transaction as of the last read, and which of them have been taken. */
 export class SagaInbox {

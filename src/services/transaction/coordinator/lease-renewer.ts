@@ -1,9 +1,9 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import { waitAtMost, onLeaseSkip } from '../../../base/waiting/index.js';
-import { readWokenIds } from '../store/fallbacks.js';
-import type { TransactionHistory } from '../store/store.js';
-import type { CoordinatorSettings } from './options.js';
-import type { SagaRun } from './run.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { waitAtMost, onLeaseSkip } from '../../../base/waiting/index.ts';
+import { readWokenIds } from '../store/fallbacks.ts';
+import type { TransactionHistory } from '../store/store.ts';
+import type { CoordinatorSettings } from './options.ts';
+import type { SagaRun } from './run.ts';
 
 /** How many transactions one call to the store renews, or checks for events. */
 const [RENEW_BATCH_SIZE, CHECK_BATCH_SIZE] = [200, 1000];

@@ -2,12 +2,12 @@
  * Writes a running saga's progress to the store. A coordinator may write only while it holds the transaction's claim: a
  * lease with a fencing token, which the store checks on every write.
  */
-import { expectWork, retryTemporary, observeRetry } from '../../../base/waiting/index.js';
-import { fullReasonOf } from '../../../io/sql/errors.js';
-import type { Query } from '../../../io/sql/query.js';
-import { jointWorks, type JointWork } from '../branch.js';
-import { ABORT, BEGIN, RETRY } from '../records.js';
-import { suspendByUpdates, readWokenIds } from '../store/fallbacks.js';
+import { expectWork, retryTemporary, observeRetry } from '../../../base/waiting/index.ts';
+import { fullReasonOf } from '../../../io/sql/errors.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { jointWorks, type JointWork } from '../branch.ts';
+import { ABORT, BEGIN, RETRY } from '../records.ts';
+import { suspendByUpdates, readWokenIds } from '../store/fallbacks.ts';
 import {
   hasEnded,
   isLocal,
@@ -15,12 +15,12 @@ import {
   type TransactionChange,
   type TransactionHistory,
   type TransactionState,
-} from '../store/store.js';
-import type { DeferredCreation } from './deferred-creation.js';
-import { isNonRetryable } from './errors.js';
-import { History, type StepBeginRecord, type StoredStepOutcome, type StoredEvent } from './history.js';
-import type { CoordinatorSettings } from './options.js';
-import type { AnySaga } from './saga.js';
+} from '../store/store.ts';
+import type { DeferredCreation } from './deferred-creation.ts';
+import { isNonRetryable } from './errors.ts';
+import { History, type StepBeginRecord, type StoredStepOutcome, type StoredEvent } from './history.ts';
+import type { CoordinatorSettings } from './options.ts';
+import type { AnySaga } from './saga.ts';
 
 /** Another process has claimed the transaction, or may have. This process must stop working on it. */
 export class ClaimLostError extends Error {}

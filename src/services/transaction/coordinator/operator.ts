@@ -1,7 +1,7 @@
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { asOneCall } from '../../../base/core/outcome.js';
-import { ABORT, BEGIN, CHILD, CONTINUES, finishedMark, parseStoredName, SUSPENSION, RETRY, RUN } from '../records.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { asOneCall } from '../../../base/core/outcome.ts';
+import { ABORT, BEGIN, CHILD, CONTINUES, finishedMark, parseStoredName, SUSPENSION, RETRY, RUN } from '../records.ts';
 import {
   checkStore,
   type ListOptions,
@@ -10,12 +10,12 @@ import {
   type TransactionHistory,
   type TransactionRecord,
   type TransactionStore,
-} from '../store/store.js';
-import { parentOf, tellParent } from './child-records.js';
-import { storedError } from './errors.js';
-import { History } from './history.js';
-import { changeTransaction, isSuspended, requestRetry } from './requests.js';
-import type { StoredResult } from './results.js';
+} from '../store/store.ts';
+import { parentOf, tellParent } from './child-records.ts';
+import { storedError } from './errors.ts';
+import { History } from './history.ts';
+import { changeTransaction, isSuspended, requestRetry } from './requests.ts';
+import type { StoredResult } from './results.ts';
 
 /** The store of each operator, for the status page. A property could collide with a field of a user's subclass. */
 export const operatorStores = /* @__PURE__ */ sharedWeakMap<object, TransactionStore>('operatorStores');

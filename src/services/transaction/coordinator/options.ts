@@ -1,12 +1,12 @@
-import { callListeners } from '../../../base/core/call-listener.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type LogOptions, type ReportOptions } from '../../../base/core/report.js';
-import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { checkStore, type TransactionStore } from '../store/store.js';
-import type { AnySaga } from './saga.js';
-import { sharedTurn } from './outcome-queue.js';
+import { callListeners } from '../../../base/core/call-listener.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reporter, type LogOptions, type ReportOptions } from '../../../base/core/report.ts';
+import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { checkStore, type TransactionStore } from '../store/store.ts';
+import type { AnySaga } from './saga.ts';
+import { sharedTurn } from './outcome-queue.ts';
 
 /**
  * Options of `openCoordinator`. `onError` gets errors of the store, and errors with code `needs-attention`.

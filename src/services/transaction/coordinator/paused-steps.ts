@@ -1,7 +1,7 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { onDeadline } from '../../../base/waiting/index.js';
-import type { Interruption } from './execution-end.js';
-import type { ExecutedStep } from './step.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { onDeadline } from '../../../base/waiting/index.ts';
+import type { Interruption } from './execution-end.ts';
+import type { ExecutedStep } from './step.ts';
 
 /** A step's wait before its next attempt. */
 export interface Backoff {

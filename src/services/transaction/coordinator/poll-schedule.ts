@@ -1,5 +1,5 @@
-import { backOffMs, WakeablePause } from '../../../base/waiting/index.js';
-import type { CoordinatorSettings } from './options.js';
+import { backOffMs, WakeablePause } from '../../../base/waiting/index.ts';
+import type { CoordinatorSettings } from './options.ts';
 
 /**
  * The rate limit for polls triggered by change notifications (wakes): a burst of `WAKE_BURST`, and then one poll per

@@ -4,9 +4,9 @@
  * A request that wakes a transaction first stores a record, and then checks whether the claim was released. The owner
  * does the same in the opposite order (`SagaLedger.releaseClaim`), so at least one of the two sees the other.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { asOneCall } from '../../../base/core/outcome.js';
-import { SUSPENSION, RETRY } from '../records.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { asOneCall } from '../../../base/core/outcome.ts';
+import { SUSPENSION, RETRY } from '../records.ts';
 import {
   hasEnded,
   type NewTransaction,
@@ -14,11 +14,11 @@ import {
   type TransactionChange,
   type TransactionHistory,
   type TransactionStore,
-} from '../store/store.js';
-import { updateAndWake } from '../store/wakes.js';
-import type { SuspensionRecord } from './history.js';
-import type { CoordinatorSettings } from './options.js';
-import { traceRecords } from './traced.js';
+} from '../store/store.ts';
+import { updateAndWake } from '../store/wakes.ts';
+import type { SuspensionRecord } from './history.ts';
+import type { CoordinatorSettings } from './options.ts';
+import { traceRecords } from './traced.ts';
 
 /**
  * Stores a transaction for another process to run, with a suspension record showing that no step has begun. Without

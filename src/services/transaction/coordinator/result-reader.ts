@@ -1,6 +1,6 @@
-import { hasEnded } from '../store/store.js';
-import type { CoordinatorSettings } from './options.js';
-import type { ResultWaiters } from './waiters.js';
+import { hasEnded } from '../store/store.ts';
+import type { CoordinatorSettings } from './options.ts';
+import type { ResultWaiters } from './waiters.ts';
 
 /** How many transactions one poll reads, and how many of them concurrently. */
 const [BATCH_SIZE, MAX_CONCURRENT_READS] = [200, 4];

@@ -1,14 +1,14 @@
 /** Encodes the results of sagas and steps, and the values of events, as JSON for the store. */
-import type { Outcome } from '../../../base/core/errors.js';
-import { encodeJson } from '../../../base/core/json-loss.js';
-import type { LogOptions } from '../../../base/core/report.js';
-import { FinalError } from '../../../base/waiting/retry-decision.js';
-import { checkJsonWithBigints } from '../../../traffic/rpc/json.js';
-import { encode } from '../../engine-client/strings.js';
-import { storedValue, stringifyValue, type StoredValue } from '../stored-value.js';
-import type { StoredError } from './errors.js';
+import type { Outcome } from '../../../base/core/errors.ts';
+import { encodeJson } from '../../../base/core/json-loss.ts';
+import type { LogOptions } from '../../../base/core/report.ts';
+import { FinalError } from '../../../base/waiting/retry-decision.ts';
+import { checkJsonWithBigints } from '../../../traffic/rpc/json.ts';
+import { encode } from '../../engine-client/strings.ts';
+import { storedValue, stringifyValue, type StoredValue } from '../stored-value.ts';
+import type { StoredError } from './errors.ts';
 
-export { valueOf } from '../stored-value.js';
+export { valueOf } from '../stored-value.ts';
 
 /**
  * The stored result of a step or transaction. It is wrapped in an object because JSON has no `undefined`; read it with

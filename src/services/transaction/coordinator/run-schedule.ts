@@ -1,13 +1,13 @@
-import { storableReason } from '../../../io/sql/table.js';
-import { storableStack } from '../../engine-client/stack.js';
-import { SUSPENSION } from '../records.js';
-import type { StepRecord } from '../store/store.js';
-import type { Execution } from './execution.js';
-import type { FinishResult } from './finish.js';
-import type { SuspensionRecord } from './history.js';
-import type { ClaimRelease, SagaLedger } from './ledger.js';
-import type { SagaOptions } from './saga.js';
-import { hasTimeout, stepBackoffMs, type ExecutedStep, type StepProgress } from './step.js';
+import { storableReason } from '../../../io/sql/table.ts';
+import { storableStack } from '../../engine-client/stack.ts';
+import { SUSPENSION } from '../records.ts';
+import type { StepRecord } from '../store/store.ts';
+import type { Execution } from './execution.ts';
+import type { FinishResult } from './finish.ts';
+import type { SuspensionRecord } from './history.ts';
+import type { ClaimRelease, SagaLedger } from './ledger.ts';
+import type { SagaOptions } from './saga.ts';
+import { hasTimeout, stepBackoffMs, type ExecutedStep, type StepProgress } from './step.ts';
 
 /** A change that releases the claim and schedules the next attempt. */
 export type RetrySchedule = ClaimRelease & { readonly attempts: number; readonly problem: string | null };

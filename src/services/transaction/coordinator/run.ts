@@ -1,22 +1,22 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import { asInterruption } from '../../../base/core/interruption.js';
-import { onDeadline, waitAtMost } from '../../../base/waiting/index.js';
-import { fullReasonOf } from '../../../io/sql/errors.js';
-import { storableReason } from '../../../io/sql/table.js';
-import { preparedBranches } from '../branch.js';
-import { ABORT, CONTINUES } from '../records.js';
-import type { StepRecord, TransactionHistory } from '../store/store.js';
-import { unexpectedAbortError } from './abort-causes.js';
-import { parentOf, tellParent } from './child-records.js';
-import { childRecordNames } from './children.js';
-import type { DeferredCreation } from './deferred-creation.js';
-import { continueAsNew, type Continuation } from './continuation.js';
-import { isNonRetryable, storedError } from './errors.js';
-import { Execution } from './execution.js';
-import type { ExecutionEnd, RunOutcome } from './execution-end.js';
-import { finishSteps, type FinishResult } from './finish.js';
-import { StepErrorCodec } from './error-codec.js';
-import { ClaimLostError, SagaLedger, NotCommittedError } from './ledger.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { asInterruption } from '../../../base/core/interruption.ts';
+import { onDeadline, waitAtMost } from '../../../base/waiting/index.ts';
+import { fullReasonOf } from '../../../io/sql/errors.ts';
+import { storableReason } from '../../../io/sql/table.ts';
+import { preparedBranches } from '../branch.ts';
+import { ABORT, CONTINUES } from '../records.ts';
+import type { StepRecord, TransactionHistory } from '../store/store.ts';
+import { unexpectedAbortError } from './abort-causes.ts';
+import { parentOf, tellParent } from './child-records.ts';
+import { childRecordNames } from './children.ts';
+import type { DeferredCreation } from './deferred-creation.ts';
+import { continueAsNew, type Continuation } from './continuation.ts';
+import { isNonRetryable, storedError } from './errors.ts';
+import { Execution } from './execution.ts';
+import type { ExecutionEnd, RunOutcome } from './execution-end.ts';
+import { finishSteps, type FinishResult } from './finish.ts';
+import { StepErrorCodec } from './error-codec.ts';
+import { ClaimLostError, SagaLedger, NotCommittedError } from './ledger.ts';
 import {
   isInDoubt,
   needsCancel,
@@ -28,16 +28,16 @@ import {
   missingHandlerMessage,
   uncompensatableSteps,
   type StepsToFinish,
-} from './unfinished-steps.js';
-import type { CoordinatorSettings } from './options.js';
-import { valueOf, type StoredResult } from './results.js';
-import type { AnySaga } from './saga.js';
-import { RunSchedule, type RetrySchedule } from './run-schedule.js';
-import { GRACE_MS, MAX_IN_MEMORY_WAIT_MS, mayHaveHappened, type ExecutedStep } from './step.js';
-import { reportUnreadEvents } from './unread-events.js';
-import { unrecordedSteps } from './unrecorded.js';
-import { collectVotes, isHeld, withdrawVotes } from './votes.js';
-import { traceRun } from './traced.js';
+} from './unfinished-steps.ts';
+import type { CoordinatorSettings } from './options.ts';
+import { valueOf, type StoredResult } from './results.ts';
+import type { AnySaga } from './saga.ts';
+import { RunSchedule, type RetrySchedule } from './run-schedule.ts';
+import { GRACE_MS, MAX_IN_MEMORY_WAIT_MS, mayHaveHappened, type ExecutedStep } from './step.ts';
+import { reportUnreadEvents } from './unread-events.ts';
+import { unrecordedSteps } from './unrecorded.ts';
+import { collectVotes, isHeld, withdrawVotes } from './votes.ts';
+import { traceRun } from './traced.ts';
 
 /**
  * Advances a claimed transaction as far as possible: runs its function, records the decision, and then confirms or

@@ -1,16 +1,16 @@
 /** Builds the `step` function that a saga receives. It validates each call, and passes it to the saga's execution. */
-import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { LogOptions } from '../../../base/core/report.js';
-import { checkName } from '../../../io/sql/table.js';
-import type { ChildCall } from './children.js';
-import { isSaga } from './options.js';
-import { encodeResult } from './results.js';
-import type { AnySaga, ChildOptions, EventOptions, FunctionStepOptions, ParentStep } from './saga.js';
-import type { SagaSelectOptions } from './select.js';
-import { StepPromise } from './compat-step-promise.js';
-import { checkStepName } from './step.js';
-import { checkEventNames, checkSelect, checkWait, CLOSE_INBOX, type Wait } from './wait-call.js';
+import { ClosedError, InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { LogOptions } from '../../../base/core/report.ts';
+import { checkName } from '../../../io/sql/table.ts';
+import type { ChildCall } from './children.ts';
+import { isSaga } from './options.ts';
+import { encodeResult } from './results.ts';
+import type { AnySaga, ChildOptions, EventOptions, FunctionStepOptions, ParentStep } from './saga.ts';
+import type { SagaSelectOptions } from './select.ts';
+import { StepPromise } from './compat-step-promise.ts';
+import { checkStepName } from './step.ts';
+import { checkEventNames, checkSelect, checkWait, CLOSE_INBOX, type Wait } from './wait-call.ts';
 
 /** The promise of one step or wait, with its resolvers. */
 export interface StepCall {

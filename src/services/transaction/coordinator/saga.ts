@@ -1,6 +1,6 @@
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
 import {
   checkBoolean,
   checkFunction,
@@ -9,11 +9,11 @@ import {
   checkOptionKeys,
   checkOptions,
   defaultUpTo,
-} from '../../../base/core/options.js';
-import { checkName } from '../../../io/sql/table.js';
-import type { Branch, BranchContext } from '../branch.js';
-import { storedName } from '../records.js';
-import type { SagaEvent, SagaSelectOptions } from './select.js';
+} from '../../../base/core/options.ts';
+import { checkName } from '../../../io/sql/table.ts';
+import type { Branch, BranchContext } from '../branch.ts';
+import { storedName } from '../records.ts';
+import type { SagaEvent, SagaSelectOptions } from './select.ts';
 
 /** The context passed to a step's function. */
 export interface StepContext extends BranchContext {

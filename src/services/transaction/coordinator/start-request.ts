@@ -1,7 +1,7 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import { checksumOf } from '../checksum.js';
-import { parseStoredName } from '../records.js';
-import type { NewTransaction, TransactionHistory, TransactionRecord } from '../store/store.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { checksumOf } from '../checksum.ts';
+import { parseStoredName } from '../records.ts';
+import type { NewTransaction, TransactionHistory, TransactionRecord } from '../store/store.ts';
 
 /** The fields of a new transaction that come from the caller. */
 export type StartRequest = Pick<NewTransaction, 'id' | 'name' | 'input'>;

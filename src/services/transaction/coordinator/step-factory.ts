@@ -1,10 +1,10 @@
-import { kindOf } from '../branch.js';
-import { StepErrorCodec } from './error-codec.js';
-import { storedError } from './errors.js';
-import type { StepMetadata, StoredStepOutcome } from './history.js';
-import type { SagaLedger } from './ledger.js';
-import type { AnySaga, FunctionStepOptions } from './saga.js';
-import { branchOf, causesOf, traitsOf, type ExecutedStep, type StepProgress } from './step.js';
+import { kindOf } from '../branch.ts';
+import { StepErrorCodec } from './error-codec.ts';
+import { storedError } from './errors.ts';
+import type { StepMetadata, StoredStepOutcome } from './history.ts';
+import type { SagaLedger } from './ledger.ts';
+import type { AnySaga, FunctionStepOptions } from './saga.ts';
+import { branchOf, causesOf, traitsOf, type ExecutedStep, type StepProgress } from './step.ts';
 
 /** Creates the steps of one execution from the saga function's calls and the stored history, and builds their records. */
 export class StepFactory {

@@ -3,8 +3,8 @@
  * estimate of whether the step has taken effect, which later decides whether to compensate it. Times named `...AgeMs`
  * count from the transaction's creation.
  */
-import { isQuorateError, QuorateError, TimeoutError, type Outcome } from '../../../base/core/errors.js';
-import { afterEffects, isUsersOwn } from '../../../base/core/outcome.js';
+import { isQuorateError, QuorateError, TimeoutError, type Outcome } from '../../../base/core/errors.ts';
+import { afterEffects, isUsersOwn } from '../../../base/core/outcome.ts';
 import {
   runObserved,
   sleepInBackground,
@@ -12,21 +12,21 @@ import {
   waitAtMost,
   withAnySignal,
   withTimeout,
-} from '../../../base/waiting/index.js';
-import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.js';
-import type { Query } from '../../../io/sql/query.js';
-import { alwaysCancelled, firstCalls, kindOf, type JointWork } from '../branch.js';
-import { BEGIN } from '../records.js';
-import { Children } from './children.js';
-import { isUninitialized } from './compat.js';
-import { checkResponse, effectOfError, isNonRetryable } from './errors.js';
-import { EarlyCompensations, type CompensationHost } from './early-compensations.js';
-import type { StepBeginRecord } from './history.js';
-import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.js';
-import type { CoordinatorSettings } from './options.js';
-import type { Backoff } from './paused-steps.js';
-import { encodeResult } from './results.js';
-import type { AnySaga, StepContext } from './saga.js';
+} from '../../../base/waiting/index.ts';
+import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { alwaysCancelled, firstCalls, kindOf, type JointWork } from '../branch.ts';
+import { BEGIN } from '../records.ts';
+import { Children } from './children.ts';
+import { isUninitialized } from './compat.ts';
+import { checkResponse, effectOfError, isNonRetryable } from './errors.ts';
+import { EarlyCompensations, type CompensationHost } from './early-compensations.ts';
+import type { StepBeginRecord } from './history.ts';
+import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.ts';
+import type { CoordinatorSettings } from './options.ts';
+import type { Backoff } from './paused-steps.ts';
+import { encodeResult } from './results.ts';
+import type { AnySaga, StepContext } from './saga.ts';
 import {
   requestedDelayMs,
   createStepContext,
@@ -40,9 +40,9 @@ import {
   stepBackoffMs,
   type Effect,
   type ExecutedStep,
-} from './step.js';
-import { traceStep } from './traced.js';
-import type { Waits } from './waits.js';
+} from './step.ts';
+import { traceStep } from './traced.ts';
+import type { Waits } from './waits.ts';
 
 /** The parts of an `Execution` that the step runner uses. */
 export interface StepRunnerHost extends CompensationHost {

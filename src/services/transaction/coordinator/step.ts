@@ -1,10 +1,10 @@
 /** The in-memory state of a saga step, and helpers for running steps. */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { backOffMs } from '../../../base/waiting/index.js';
-import { decideRetry } from '../../../base/waiting/retry-decision.js';
-import type { Branch, RecallingBranch } from '../branch.js';
-import type { ChildCall } from './children.js';
-import type { FunctionStepOptions, SagaOptions, StepContext } from './saga.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { backOffMs } from '../../../base/waiting/index.ts';
+import { decideRetry } from '../../../base/waiting/retry-decision.ts';
+import type { Branch, RecallingBranch } from '../branch.ts';
+import type { ChildCall } from './children.ts';
+import type { FunctionStepOptions, SagaOptions, StepContext } from './saga.ts';
 
 /**
  * How likely a step is to have taken effect, in ascending order. `refused`: the service rejected it; it is still

@@ -2,10 +2,10 @@
  * Turns a saga's stored records into a timeline for operators. The records have the order of the steps, but times only
  * for events and deadlines.
  */
-import { hasEnded, type TransactionHistory } from '../store/store.js';
-import { listEvents, parseEventQueues, type QueuedEvent } from './events.js';
-import { History, type EventRef } from './history.js';
-import type { StoredResult } from './results.js';
+import { hasEnded, type TransactionHistory } from '../store/store.ts';
+import { listEvents, parseEventQueues, type QueuedEvent } from './events.ts';
+import { History, type EventRef } from './history.ts';
+import type { StoredResult } from './results.ts';
 
 /** Something that a saga has done or still has to do. */
 export interface TimelineEntry {

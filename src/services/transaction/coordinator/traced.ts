@@ -2,10 +2,10 @@
  * Publishes sagas on tracing channels. The trace context is stored separately from the input. Otherwise, repeating
  * `start` from another trace would look like reusing the id with a different input.
  */
-import { trace, tracingChannel, type TracedWork } from '../../../io/requests/traced.js';
-import { TRACE } from '../records.js';
-import type { StepRecord } from '../store/store.js';
-import type { SagaLedger } from './ledger.js';
+import { trace, tracingChannel, type TracedWork } from '../../../io/requests/traced.ts';
+import { TRACE } from '../records.ts';
+import type { StepRecord } from '../store/store.ts';
+import type { SagaLedger } from './ledger.ts';
 
 /**
  * The event of two tracing channels. `quorate:saga-start` covers a call of `start` or `run`. `quorate:saga-run` covers

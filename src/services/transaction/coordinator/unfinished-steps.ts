@@ -2,10 +2,10 @@
  * Decides which steps of a saga still need a confirmation or a compensation when it ends, and which of them need an
  * operator because the saga function cannot provide one.
  */
-import { needsAttentionError, type StoredError } from './errors.js';
-import type { History } from './history.js';
-import type { CoordinatorSettings } from './options.js';
-import { isPivot, mayHaveHappened, type ExecutedStep } from './step.js';
+import { needsAttentionError, type StoredError } from './errors.ts';
+import type { History } from './history.ts';
+import type { CoordinatorSettings } from './options.ts';
+import { isPivot, mayHaveHappened, type ExecutedStep } from './step.ts';
 
 /** The steps of a transaction that is about to commit or abort. */
 export interface StepsToFinish {

@@ -1,9 +1,9 @@
-import { warn } from '../../../base/core/report.js';
-import { fullReasonOf } from '../../../io/sql/errors.js';
-import { needsAttentionError } from './errors.js';
-import { listEvents, parseEventQueues, eventRecordName } from './events.js';
-import type { CoordinatorSettings } from './options.js';
-import type { Waits } from './waits.js';
+import { warn } from '../../../base/core/report.ts';
+import { fullReasonOf } from '../../../io/sql/errors.ts';
+import { needsAttentionError } from './errors.ts';
+import { listEvents, parseEventQueues, eventRecordName } from './events.ts';
+import type { CoordinatorSettings } from './options.ts';
+import type { Waits } from './waits.ts';
 
 /** The maximum number of events listed in one report. */
 const MAX_LISTED = 10;

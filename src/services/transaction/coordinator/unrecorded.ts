@@ -1,8 +1,8 @@
-import { jointWorks } from '../branch.js';
-import { BranchFence } from '../fence.js';
-import { isLocal, type TransactionStore } from '../store/store.js';
-import { isNonRetryable } from './errors.js';
-import type { StepsToFinish } from './unfinished-steps.js';
+import { jointWorks } from '../branch.ts';
+import { BranchFence } from '../fence.ts';
+import { isLocal, type TransactionStore } from '../store/store.ts';
+import { isNonRetryable } from './errors.ts';
+import type { StepsToFinish } from './unfinished-steps.ts';
 
 /**
  * Finds completed steps that neither the store nor the saga function knows. Compatibility: older coordinators record

@@ -3,8 +3,8 @@
  * timing out. Before committing, the coordinator therefore asks each held branch to vote, which is a promise to keep
  * its work.
  */
-import { voters, type Voter } from '../branch.js';
-import type { ExecutedStep } from './step.js';
+import { voters, type Voter } from '../branch.ts';
+import type { ExecutedStep } from './step.ts';
 
 function voterOf({ branch, effect }: ExecutedStep): Voter | undefined {
   const { confirm } = branch as { readonly confirm?: object };

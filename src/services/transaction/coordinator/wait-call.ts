@@ -1,11 +1,11 @@
 /** The calls with which a saga function waits, and the validation of their arguments. */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { warnerOf, type LogOptions } from '../../../base/core/report.js';
-import { LIKELY_TIMESTAMP_MS } from '../../../base/waiting/retry-decision.js';
-import type { StepPromise } from './compat-step-promise.js';
-import type { SagaSelectOptions } from './select.js';
-import { checkStepName, type ExecutedStep } from './step.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { warnerOf, type LogOptions } from '../../../base/core/report.ts';
+import { LIKELY_TIMESTAMP_MS } from '../../../base/waiting/retry-decision.ts';
+import type { StepPromise } from './compat-step-promise.ts';
+import type { SagaSelectOptions } from './select.ts';
+import { checkStepName, type ExecutedStep } from './step.ts';
 
 /** The most event names in one `select`. */
 const MAX_SELECTED = 100;

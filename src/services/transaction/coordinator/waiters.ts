@@ -1,11 +1,11 @@
-import { OverloadedError } from '../../../base/core/errors.js';
-import { markRefusal } from '../../../base/core/outcome.js';
-import { onAbort } from '../../../base/waiting/index.js';
-import { hasEnded, type TransactionRecord } from '../store/store.js';
-import { StepErrorCodec } from './error-codec.js';
-import { restoredError, TransactionAbortedError } from './errors.js';
-import { valueOf, type StoredResult } from './results.js';
-import type { AnySaga } from './saga.js';
+import { OverloadedError } from '../../../base/core/errors.ts';
+import { markRefusal } from '../../../base/core/outcome.ts';
+import { onAbort } from '../../../base/waiting/index.ts';
+import { hasEnded, type TransactionRecord } from '../store/store.ts';
+import { StepErrorCodec } from './error-codec.ts';
+import { restoredError, TransactionAbortedError } from './errors.ts';
+import { valueOf, type StoredResult } from './results.ts';
+import type { AnySaga } from './saga.ts';
 
 interface Waiter {
   readonly definition: AnySaga | undefined;

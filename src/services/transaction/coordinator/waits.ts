@@ -1,18 +1,18 @@
 /** Implements `step.sleep`, `step.event`, `step.select` and `step.closeInbox` for a running saga. */
-import type { Cancel } from '../../../base/core/clock.js';
-import { TimeoutError } from '../../../base/core/errors.js';
-import { onDeadline } from '../../../base/waiting/index.js';
-import { BEGIN } from '../records.js';
-import { childRecordNames } from './children.js';
-import { EventCalls } from './compat-event-calls.js';
-import { withSlot, eventRecordName, timesOut, type QueuedEvent } from './events.js';
-import type { EventRef, StepBeginRecord, StoredEvent } from './history.js';
-import { SagaInbox } from './inbox.js';
-import type { SagaLedger } from './ledger.js';
-import type { CoordinatorSettings } from './options.js';
-import { PausedSteps } from './paused-steps.js';
-import type { ExecutedStep } from './step.js';
-import type { WaitCall } from './wait-call.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { TimeoutError } from '../../../base/core/errors.ts';
+import { onDeadline } from '../../../base/waiting/index.ts';
+import { BEGIN } from '../records.ts';
+import { childRecordNames } from './children.ts';
+import { EventCalls } from './compat-event-calls.ts';
+import { withSlot, eventRecordName, timesOut, type QueuedEvent } from './events.ts';
+import type { EventRef, StepBeginRecord, StoredEvent } from './history.ts';
+import { SagaInbox } from './inbox.ts';
+import type { SagaLedger } from './ledger.ts';
+import type { CoordinatorSettings } from './options.ts';
+import { PausedSteps } from './paused-steps.ts';
+import type { ExecutedStep } from './step.ts';
+import type { WaitCall } from './wait-call.ts';
 
 /** The parts of an `Execution` that waits use. */
 interface WaitsHost {

@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { drainBackground } from '../../../base/waiting/work.js';
-import { storedName } from '../records.js';
-import type { AnySaga } from './saga.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { drainBackground } from '../../../base/waiting/work.ts';
+import { storedName } from '../records.ts';
+import type { AnySaga } from './saga.ts';
 
 /** Runs sagas in this process until it is closed. Returned by `Coordinator.work`. */
 export interface SagaWorker extends AsyncDisposable {

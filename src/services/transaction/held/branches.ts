@@ -1,15 +1,15 @@
-import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { sleepInBackground, withTimeout } from '../../../base/waiting/index.js';
-import type { Database } from '../../../io/sql/database.js';
-import { branchKinds, voters, type Branch, type BranchContext, type BranchWork, type Voter } from '../branch.js';
-import { checkStore, readDecision, type Decision, type DecisionStore } from '../decision.js';
-import { BranchFence } from '../fence.js';
-import { endBranch, nameOf, runFenced, type BranchNames } from '../finish.js';
-import { HeldSlots } from './slots.js';
-import { HeldTransaction } from './transaction.js';
+import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { branchKinds, voters, type Branch, type BranchContext, type BranchWork, type Voter } from '../branch.ts';
+import { checkStore, readDecision, type Decision, type DecisionStore } from '../decision.ts';
+import { BranchFence } from '../fence.ts';
+import { endBranch, nameOf, runFenced, type BranchNames } from '../finish.ts';
+import { HeldSlots } from './slots.ts';
+import { HeldTransaction } from './transaction.ts';
 
 /**
  * Options of {@link HeldBranches}. `onError` is called when a branch is rolled back before the coordinator has decided,

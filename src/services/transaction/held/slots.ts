@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
-import { firstCalls, type BranchContext } from '../branch.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { OverloadedError, QuorateError } from '../../../base/core/errors.ts';
+import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/index.ts';
+import { firstCalls, type BranchContext } from '../branch.ts';
 
 /** The limits of one `HeldBranches` instance. Pools are compared by object identity. */
 interface SlotPool {

@@ -1,9 +1,9 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { deferred } from '../../../base/waiting/index.js';
-import type { Database } from '../../../io/sql/database.js';
-import type { Query } from '../../../io/sql/query.js';
-import { lockTimeoutSql } from '../finish.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { deferred } from '../../../base/waiting/index.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { lockTimeoutSql } from '../finish.ts';
 
 type Outcome = 'commit' | 'abort';
 

@@ -3,11 +3,11 @@
  * sent only if its local transaction commits. The order comes from timestamps (stamps) in the fence table, which
  * records each committed transaction for deduplication.
  */
-import type { SqlDialect } from '../../../io/sql/database.js';
-import { classifySqlError } from '../../../io/sql/errors.js';
-import type { Query } from '../../../io/sql/query.js';
-import { statement, type Statement } from '../../../io/sql/statement.js';
-import type { BranchFence, FencedOperation } from '../fence.js';
+import type { SqlDialect } from '../../../io/sql/database.ts';
+import { classifySqlError } from '../../../io/sql/errors.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { statement, type Statement } from '../../../io/sql/statement.ts';
+import type { BranchFence, FencedOperation } from '../fence.ts';
 
 /** The branch name under which the fence records all half messages. */
 const BRANCH = 'half message';

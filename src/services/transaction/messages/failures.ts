@@ -2,13 +2,13 @@
  * Retry schedules and failure handling for messages that could not be sent. In the public API, a "pause" is the backoff
  * delay before a retry.
  */
-import { callListeners } from '../../../base/core/call-listener.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkFunction, checkList, checkNumber } from '../../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { decideRetry } from '../../../base/waiting/retry-decision.js';
-import type { MessageTable, StoredMessage } from './message-table.js';
-import type { FailingMessage } from './message.js';
+import { callListeners } from '../../../base/core/call-listener.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkFunction, checkList, checkNumber } from '../../../base/core/options.ts';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { decideRetry } from '../../../base/waiting/retry-decision.ts';
+import type { MessageTable, StoredMessage } from './message-table.ts';
+import type { FailingMessage } from './message.ts';
 
 /** What happens when messages fail. */
 export interface FailureOptions {

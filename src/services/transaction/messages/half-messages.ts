@@ -2,21 +2,21 @@
  * Half messages: a message is first stored as pending, then its local transaction runs, and the message moves to the
  * outbox only if that transaction commits. A background check settles the messages of senders that died in between.
  */
-import { isInstance } from '../../../base/core/copies.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { observeLease, observeRetry } from '../../../base/waiting/index.js';
-import type { Query } from '../../../io/sql/query.js';
-import { BranchFence } from '../fence.js';
-import { tryEnterFence } from '../finish.js';
-import { CommitOrder, earlierThan, operationOf, type CommittedHalfMessage } from './commit-order.js';
-import { FAILURE_KEYS, createFailureHandler, type FailureOptions } from './failures.js';
-import { HalfTable } from './half-table.js';
-import { encodeMessageBody, type MessageCount, type StoredMessage } from './message-table.js';
-import { randomId, type FailingMessage } from './message.js';
-import { Outbox, type OutboxMessage } from './outbox.js';
-import { Relay, RELAY_KEYS, type RelayOptions } from './relay.js';
+import { isInstance } from '../../../base/core/copies.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { observeLease, observeRetry } from '../../../base/waiting/index.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { BranchFence } from '../fence.ts';
+import { tryEnterFence } from '../finish.ts';
+import { CommitOrder, earlierThan, operationOf, type CommittedHalfMessage } from './commit-order.ts';
+import { FAILURE_KEYS, createFailureHandler, type FailureOptions } from './failures.ts';
+import { HalfTable } from './half-table.ts';
+import { encodeMessageBody, type MessageCount, type StoredMessage } from './message-table.ts';
+import { randomId, type FailingMessage } from './message.ts';
+import { Outbox, type OutboxMessage } from './outbox.ts';
+import { Relay, RELAY_KEYS, type RelayOptions } from './relay.ts';
 
 /**
  * Options of {@link HalfMessages}. `onError` gets the errors that made `send` leave a message for `check` to settle,

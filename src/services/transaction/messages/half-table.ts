@@ -1,6 +1,6 @@
-import type { Query, Row } from '../../../io/sql/query.js';
-import { checkName } from '../../../io/sql/table.js';
-import { COLUMNS, MessageTable, toMessage, type NewMessage, type StoredMessage } from './message-table.js';
+import type { Query, Row } from '../../../io/sql/query.ts';
+import { checkName } from '../../../io/sql/table.ts';
+import { COLUMNS, MessageTable, toMessage, type NewMessage, type StoredMessage } from './message-table.ts';
 
 /** How many ids are read at once. */
 const PAGE_SIZE = 500;

@@ -1,11 +1,11 @@
-import { checkOptions } from '../../../base/core/options.js';
-import { trace } from '../../../io/requests/traced.js';
-import type { Database } from '../../../io/sql/database.js';
-import { withinHandlerQuota } from '../../../io/sql/handler-share.js';
-import type { DriverQuery, Query } from '../../../io/sql/query.js';
-import { checkName, readTableOption } from '../../../io/sql/table.js';
-import { BranchFence, type FencedOperation } from '../fence.js';
-import { traced } from './message.js';
+import { checkOptions } from '../../../base/core/options.ts';
+import { trace } from '../../../io/requests/traced.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { withinHandlerQuota } from '../../../io/sql/handler-share.ts';
+import type { DriverQuery, Query } from '../../../io/sql/query.ts';
+import { checkName, readTableOption } from '../../../io/sql/table.ts';
+import { BranchFence, type FencedOperation } from '../fence.ts';
+import { traced } from './message.ts';
 
 /** Identifies a message to an {@link Inbox}. Each name has at most 128 characters. */
 export interface ReceivedMessage {

@@ -2,18 +2,18 @@
  * The SQL table behind the outbox, notifications and half messages. Relays (background senders) read due messages from
  * it, and record each success or failure in it.
  */
-import { wallForDueTimes } from '../../../base/clock/due-time.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { encodeJson } from '../../../base/core/json-loss.js';
-import type { WarningOwner } from '../../../base/core/report.js';
-import { observeRetry } from '../../../base/waiting/index.js';
-import { autocommitWrite } from '../../../io/sql/autocommit.js';
-import type { Database } from '../../../io/sql/database.js';
-import { classifySqlError, fullReasonOf, hasCode } from '../../../io/sql/errors.js';
-import type { DriverQuery, Row } from '../../../io/sql/query.js';
-import { afterCommit } from '../../../io/sql/statements.js';
-import { scopeToCall } from '../../../io/sql/pool-share.js';
-import { statement } from '../../../io/sql/statement.js';
+import { wallForDueTimes } from '../../../base/clock/due-time.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { encodeJson } from '../../../base/core/json-loss.ts';
+import type { WarningOwner } from '../../../base/core/report.ts';
+import { observeRetry } from '../../../base/waiting/index.ts';
+import { autocommitWrite } from '../../../io/sql/autocommit.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { classifySqlError, fullReasonOf, hasCode } from '../../../io/sql/errors.ts';
+import type { DriverQuery, Row } from '../../../io/sql/query.ts';
+import { afterCommit } from '../../../io/sql/statements.ts';
+import { scopeToCall } from '../../../io/sql/pool-share.ts';
+import { statement } from '../../../io/sql/statement.ts';
 import {
   checkName,
   inAppSchema,
@@ -21,10 +21,10 @@ import {
   SqlTable,
   storableReason,
   type ColumnTypes,
-} from '../../../io/sql/table.js';
-import { IN_XA } from '../xa/engine.js';
-import type { FailingMessage } from './message.js';
-import { leaseTable, rangeOf } from './range-leases.js';
+} from '../../../io/sql/table.ts';
+import { IN_XA } from '../xa/engine.ts';
+import type { FailingMessage } from './message.ts';
+import { leaseTable, rangeOf } from './range-leases.ts';
 
 /** A message as it is stored. */
 export interface StoredMessage {

@@ -1,11 +1,11 @@
 /** The types, tracing channels and helpers that the outbox, the inbox and notifications share. */
-import { warnIfErrorReturned } from '../../../base/core/check-response.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { warnerOf, warnOnce as warnProcessOnce, type WarningOwner, type WarnOnce } from '../../../base/core/report.js';
-import { isErrorResponse } from '../../../base/core/response.js';
-import { parseRetryAfter, systemRandom } from '../../../base/core/system.js';
-import { tracingChannel, type TracedWork } from '../../../io/requests/traced.js';
+import { warnIfErrorReturned } from '../../../base/core/check-response.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { warnerOf, warnOnce as warnProcessOnce, type WarningOwner, type WarnOnce } from '../../../base/core/report.ts';
+import { isErrorResponse } from '../../../base/core/response.ts';
+import { parseRetryAfter, systemRandom } from '../../../base/core/system.ts';
+import { tracingChannel, type TracedWork } from '../../../io/requests/traced.ts';
 
 /** A message as it is sent. */
 export interface Message<Body = unknown> {

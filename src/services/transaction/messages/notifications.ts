@@ -1,16 +1,16 @@
-import { callListeners } from '../../../base/core/call-listener.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { createWarnOnce } from '../../../base/core/report.js';
-import { checkHandler } from '../../../base/core/callback-results.js';
-import { decideRetry } from '../../../base/waiting/retry-decision.js';
-import type { Database } from '../../../io/sql/database.js';
-import type { DriverQuery } from '../../../io/sql/query.js';
-import { readTableOption } from '../../../io/sql/table.js';
-import { BACK_OFF, checkRetryDelays, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.js';
-import { MessageTable, NEVER, encodeMessageBody, type MessageCount, type StoredMessage } from './message-table.js';
-import { throwIfErrorResponse, originOf, randomId, type FailingMessage } from './message.js';
-import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
+import { callListeners } from '../../../base/core/call-listener.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { createWarnOnce } from '../../../base/core/report.ts';
+import { checkHandler } from '../../../base/core/callback-results.ts';
+import { decideRetry } from '../../../base/waiting/retry-decision.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import type { DriverQuery } from '../../../io/sql/query.ts';
+import { readTableOption } from '../../../io/sql/table.ts';
+import { BACK_OFF, checkRetryDelays, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.ts';
+import { MessageTable, NEVER, encodeMessageBody, type MessageCount, type StoredMessage } from './message-table.ts';
+import { throwIfErrorResponse, originOf, randomId, type FailingMessage } from './message.ts';
+import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.ts';
 
 /** Options of {@link Notifications}. */
 export interface NotificationsOptions {

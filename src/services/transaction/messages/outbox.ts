@@ -2,17 +2,17 @@
  * The transactional outbox. A relay deletes each message once it is sent, so all relays of a table must have the same
  * target; the `rivals` guard detects a relay that has a different one.
  */
-import { sharedSymbol } from '../../../base/core/copies.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { createWarnOnce } from '../../../base/core/report.js';
-import { checkHandler } from '../../../base/core/callback-results.js';
-import { onAbort } from '../../../base/waiting/index.js';
-import { trace } from '../../../io/requests/traced.js';
-import type { Database } from '../../../io/sql/database.js';
-import type { DriverQuery } from '../../../io/sql/query.js';
-import { FAILURE_KEYS, createFailureHandler, type FailureOptions } from './failures.js';
-import { MessageTable, encodeMessageBody, type MessageCount } from './message-table.js';
+import { sharedSymbol } from '../../../base/core/copies.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { createWarnOnce } from '../../../base/core/report.ts';
+import { checkHandler } from '../../../base/core/callback-results.ts';
+import { onAbort } from '../../../base/waiting/index.ts';
+import { trace } from '../../../io/requests/traced.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import type { DriverQuery } from '../../../io/sql/query.ts';
+import { FAILURE_KEYS, createFailureHandler, type FailureOptions } from './failures.ts';
+import { MessageTable, encodeMessageBody, type MessageCount } from './message-table.ts';
 import {
   throwIfErrorResponse,
   randomId,
@@ -20,9 +20,9 @@ import {
   type FailingMessage,
   type Message,
   type TracedMessage,
-} from './message.js';
-import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
-import { checkLocalRelays, TargetGuard, resolveTarget } from './target.js';
+} from './message.ts';
+import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.ts';
+import { checkLocalRelays, TargetGuard, resolveTarget } from './target.ts';
 
 /** Options of an {@link Outbox}. */
 export interface OutboxOptions {

@@ -2,16 +2,16 @@
  * Shares a message table among relays (the background senders of all processes). Message keys are hashed into a fixed
  * number of ranges, and each range is leased to one relay.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { crc32 } from '../../../base/core/crc32.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { expectWork, withSkippedTime } from '../../../base/waiting/index.js';
-import { autocommitWrite } from '../../../io/sql/autocommit.js';
-import type { Database } from '../../../io/sql/database.js';
-import type { Query, Row } from '../../../io/sql/query.js';
-import { scopeToCall } from '../../../io/sql/pool-share.js';
-import { statement } from '../../../io/sql/statement.js';
-import { inAppSchema, SqlTable, type ColumnTypes } from '../../../io/sql/table.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { expectWork, withSkippedTime } from '../../../base/waiting/index.ts';
+import { autocommitWrite } from '../../../io/sql/autocommit.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import type { Query, Row } from '../../../io/sql/query.ts';
+import { scopeToCall } from '../../../io/sql/pool-share.ts';
+import { statement } from '../../../io/sql/statement.ts';
+import { inAppSchema, SqlTable, type ColumnTypes } from '../../../io/sql/table.ts';
 
 /**
  * A row of the lease table: the lease of a range, or a relay's presence (then `name` equals `owner`). A live owner

@@ -3,11 +3,11 @@
  * key's messages as a group. A group is suspect if it is likely to fail, for example because it is a retry; suspect
  * groups get only part of the concurrency.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { TimeoutError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, warn, createWarnOnce, type Report, type ReportOptions } from '../../../base/core/report.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { TimeoutError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { reporter, warn, createWarnOnce, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import {
   backOffMs,
   holdProcess,
@@ -15,18 +15,18 @@ import {
   waitAtMost,
   WakeablePause,
   observeLease,
-} from '../../../base/waiting/index.js';
-import { Batch } from '../../../base/waiting/batch.js';
-import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.js';
-import { StoreCalls } from '../../../base/waiting/store-calls.js';
-import { addWork, drainBackground } from '../../../base/waiting/work.js';
-import { outsideTrace } from '../../../io/requests/traced.js';
-import { SendScheduler, type MessageGroup } from './send-scheduler.js';
-import type { MessageTable, StoredMessage } from './message-table.js';
-import { randomId } from './message.js';
-import { RangeLeases, rangeOf } from './range-leases.js';
-import { ReceiverTracker } from './receivers.js';
-import type { TargetGuard } from './target.js';
+} from '../../../base/waiting/index.ts';
+import { Batch } from '../../../base/waiting/batch.ts';
+import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.ts';
+import { StoreCalls } from '../../../base/waiting/store-calls.ts';
+import { addWork, drainBackground } from '../../../base/waiting/work.ts';
+import { outsideTrace } from '../../../io/requests/traced.ts';
+import { SendScheduler, type MessageGroup } from './send-scheduler.ts';
+import type { MessageTable, StoredMessage } from './message-table.ts';
+import { randomId } from './message.ts';
+import { RangeLeases, rangeOf } from './range-leases.ts';
+import { ReceiverTracker } from './receivers.ts';
+import type { TargetGuard } from './target.ts';
 
 /**
  * Options of a background relay. `onError` gets database errors, and also failures of messages if there is no

@@ -1,6 +1,6 @@
 /** Decides which messages a relay sends next, within its concurrency limit. */
-import { FairQueue } from './fair-queue.js';
-import type { StoredMessage } from './message-table.js';
+import { FairQueue } from './fair-queue.ts';
+import type { StoredMessage } from './message-table.ts';
 
 /** Messages in memory that are sent one after another. */
 export interface MessageGroup {

@@ -2,12 +2,12 @@
  * Detects relays that read the same outbox but send to different destinations (targets). Each message goes to only one
  * relay, so each destination would silently miss some messages.
  */
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { crc32 } from '../../../base/core/crc32.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { encoder } from '../../../base/core/utf8.js';
-import type { Database } from '../../../io/sql/database.js';
-import type { MessageTable } from './message-table.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import type { MessageTable } from './message-table.ts';
 
 /** Metadata that a built-in send function provides to its relay. */
 interface Adapter {

@@ -2,13 +2,13 @@
  * The acceptor role of Paxos Commit. Acceptors store the participants' votes, so that the decision survives the failure
  * of the leader. Ballot 0, written as `null`, is the first round, in which each participant proposes its own vote.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.js';
-import type { Vote } from '../commit/participant.js';
-import { resetTakeoverTimer, openUnlessFinished, sendDurably, write, type PaxosCommit } from './context.js';
-import { sendDecision } from './ending.js';
-import type { Begin, Propose, Roles, Voted } from './messages.js';
-import type { Transaction } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.ts';
+import type { Vote } from '../commit/participant.ts';
+import { resetTakeoverTimer, openUnlessFinished, sendDurably, write, type PaxosCommit } from './context.ts';
+import { sendDecision } from './ending.ts';
+import type { Begin, Propose, Roles, Voted } from './messages.ts';
+import type { Transaction } from './state.ts';
 
 /**
  * Accepts a participant's vote (Paxos phase 2b of ballot 0). Votes are buffered until all participants have voted, and

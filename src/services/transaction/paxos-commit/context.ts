@@ -1,13 +1,13 @@
-import { addEffect } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { nextRandom } from '../../../base/core/random.js';
-import { exponentialMs } from '../../../base/waiting/index.js';
-import type { PendingEffects } from '../../../replication/consensus/turn.js';
-import { outcomeOf } from '../commit/outcomes.js';
-import type { CommitOutput, JournalLost } from '../commit/protocol.js';
-import type { PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
-import type { ResolvedPaxosCommitOptions } from './options.js';
-import { newTransaction, replay, type PaxosCommitState, type Transaction } from './state.js';
+import { addEffect } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { nextRandom } from '../../../base/core/random.ts';
+import { exponentialMs } from '../../../base/waiting/index.ts';
+import type { PendingEffects } from '../../../replication/consensus/turn.ts';
+import { outcomeOf } from '../commit/outcomes.ts';
+import type { CommitOutput, JournalLost } from '../commit/protocol.ts';
+import type { PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.ts';
+import type { ResolvedPaxosCommitOptions } from './options.ts';
+import { newTransaction, replay, type PaxosCommitState, type Transaction } from './state.ts';
 
 /** The context passed to every Paxos Commit handler: options, state and pending effects. */
 export interface PaxosCommit extends PendingEffects<PaxosCommitMessage, CommitOutput, PaxosCommitRecord> {

@@ -6,8 +6,8 @@
  * - `informant`: the node that sent the decision, and awaits this node's acknowledgement
  * - `asked`: whether a local caller is waiting for the decision
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { CommitDecision, HeuristicOutcome } from '../commit/participant.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { CommitDecision, HeuristicOutcome } from '../commit/participant.ts';
 import {
   setRetryTimer,
   resetTakeoverTimer,
@@ -18,9 +18,9 @@ import {
   sendDurably,
   write,
   type PaxosCommit,
-} from './context.js';
-import type { End, Ended, Forget, Roles } from './messages.js';
-import { abortRecord, hasRememberedDecision, paxosOutcome, replay, type Transaction } from './state.js';
+} from './context.ts';
+import type { End, Ended, Forget, Roles } from './messages.ts';
+import { abortRecord, hasRememberedDecision, paxosOutcome, replay, type Transaction } from './state.ts';
 
 /** Records the decision, answers a waiting caller, and has the local participant carry it out. */
 export function learnDecision(pc: PaxosCommit, tx: Transaction, decision: CommitDecision): void {

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { majoritySize } from '../../../base/quorum/majority.js';
-import type { Ballot } from '../../../replication/paxos/ballot.js';
-import { output, sendDurably, write, type PaxosCommit } from './context.js';
-import type { Ended, Roles } from './messages.js';
-import { identityRecord, NO_TRANSACTION, type Transaction } from './state.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { majoritySize } from '../../../base/quorum/majority.ts';
+import type { Ballot } from '../../../replication/paxos/ballot.ts';
+import { output, sendDurably, write, type PaxosCommit } from './context.ts';
+import type { Ended, Roles } from './messages.ts';
+import { identityRecord, NO_TRANSACTION, type Transaction } from './state.ts';
 
 /*
  * Detects acceptors that have lost their journal, and with it their votes and promises. Each journal has a random

@@ -3,11 +3,11 @@
  * `outbid` is the highest competing ballot, and `owing` lists the nodes that have not acknowledged the decision. No
  * other node takes over before `unrivalledUntil`.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { majoritySize } from '../../../base/quorum/majority.js';
-import { ballotAbove, compareBallots } from '../../../replication/paxos/ballot.js';
-import type { Vote } from '../commit/participant.js';
-import { persistPromise } from './acceptor.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { majoritySize } from '../../../base/quorum/majority.ts';
+import { ballotAbove, compareBallots } from '../../../replication/paxos/ballot.ts';
+import type { Vote } from '../commit/participant.ts';
+import { persistPromise } from './acceptor.ts';
 import {
   setRetryTimer,
   resetTakeoverTimer,
@@ -16,11 +16,11 @@ import {
   sendImmediately,
   sendDurably,
   type PaxosCommit,
-} from './context.js';
-import { announce, learnDecision, rememberAbort } from './ending.js';
-import { hasQuorum, ballotAfterLoss, checkJournal, currentJournals } from './journals.js';
-import type { Accepted, AcceptedReply, PromiseReply, Refused } from './messages.js';
-import { paxosOutcome, type Attempt, type Transaction } from './state.js';
+} from './context.ts';
+import { announce, learnDecision, rememberAbort } from './ending.ts';
+import { hasQuorum, ballotAfterLoss, checkJournal, currentJournals } from './journals.ts';
+import type { Accepted, AcceptedReply, PromiseReply, Refused } from './messages.ts';
+import { paxosOutcome, type Attempt, type Transaction } from './state.ts';
 
 /** Handles a local request to commit. This node becomes the leader, unless the transaction already has one. */
 export function commit(pc: PaxosCommit, transaction: string, participants: readonly NodeId[]): void {

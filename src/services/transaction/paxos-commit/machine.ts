@@ -1,11 +1,11 @@
-import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { takeEffects } from '../../../replication/consensus/turn.js';
-import type { CommitCommand, CommitOutput } from '../commit/protocol.js';
-import { handleBegin, handlePropose, handleVote } from './acceptor.js';
-import { resetTakeoverTimer, type PaxosCommit } from './context.js';
-import { announce, handleEnd, handleForget, handleEnded, onLocalWorkEnded, resendDecision } from './ending.js';
-import { forgetJournal, recordJournalIdentity, watchJournals } from './journals.js';
+import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { takeEffects } from '../../../replication/consensus/turn.ts';
+import type { CommitCommand, CommitOutput } from '../commit/protocol.ts';
+import { handleBegin, handlePropose, handleVote } from './acceptor.ts';
+import { resetTakeoverTimer, type PaxosCommit } from './context.ts';
+import { announce, handleEnd, handleForget, handleEnded, onLocalWorkEnded, resendDecision } from './ending.ts';
+import { forgetJournal, recordJournalIdentity, watchJournals } from './journals.ts';
 import {
   retryAttempt,
   beginBallot,
@@ -14,11 +14,11 @@ import {
   handleNoVote,
   handlePromise,
   handleRefused,
-} from './leader.js';
-import type { PaxosCommitMessage, PaxosCommitRecord } from './messages.js';
-import type { ResolvedPaxosCommitOptions } from './options.js';
-import { handlePrepare, recover, onLocalVote } from './participant.js';
-import type { PaxosCommitState, Transaction } from './state.js';
+} from './leader.ts';
+import type { PaxosCommitMessage, PaxosCommitRecord } from './messages.ts';
+import type { ResolvedPaxosCommitOptions } from './options.ts';
+import { handlePrepare, recover, onLocalVote } from './participant.ts';
+import type { PaxosCommitState, Transaction } from './state.ts';
 
 /**
  * One node of Paxos Commit as a {@link Machine}, after "Consensus on Transaction Commit" (Gray and Lamport 2006): see

@@ -1,7 +1,7 @@
 /** The messages and journal records of Paxos Commit. Phase numbers are those of classic Paxos. */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Ballot } from '../../../replication/paxos/ballot.js';
-import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Ballot } from '../../../replication/paxos/ballot.ts';
+import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.ts';
 
 /** The leader and participants of a transaction. */
 export interface Roles {

@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { checkNodeIds } from '../commit/names.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { checkNodeIds } from '../commit/names.ts';
 
 /** Options of `paxosCommit`. */
 export interface PaxosCommitOptions {

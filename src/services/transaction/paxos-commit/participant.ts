@@ -1,6 +1,6 @@
 /** The participant role of Paxos Commit: prepares the local resource, and sends its vote to the acceptors. */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Vote } from '../commit/participant.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Vote } from '../commit/participant.ts';
 import {
   addTransaction,
   resetTakeoverTimer,
@@ -10,10 +10,10 @@ import {
   sendDurably,
   write,
   type PaxosCommit,
-} from './context.js';
-import { learnDecision, sendDecision } from './ending.js';
-import type { Prepare } from './messages.js';
-import type { Transaction } from './state.js';
+} from './context.ts';
+import { learnDecision, sendDecision } from './ending.ts';
+import type { Prepare } from './messages.ts';
+import type { Transaction } from './state.ts';
 
 /** Handles the leader's request for the local participant's vote. */
 export function handlePrepare(pc: PaxosCommit, from: NodeId, { transaction, roles, acceptors }: Prepare): void {

@@ -2,7 +2,7 @@
  * Defines Paxos Commit as a commit protocol, with the parsers that validate its messages and journal records. Most
  * parsers are named after the field that they parse.
  */
-import { checkOptionKeys } from '../../../base/core/options.js';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import {
   count,
   nodeId,
@@ -13,8 +13,8 @@ import {
   type FieldParsers,
   type ParsersByType,
   type Parse,
-} from '../../../replication/consensus/fields.js';
-import { parseBallot, type Ballot } from '../../../replication/paxos/ballot.js';
+} from '../../../replication/consensus/fields.ts';
+import { parseBallot, type Ballot } from '../../../replication/paxos/ballot.ts';
 import {
   decision,
   heuristic,
@@ -24,13 +24,13 @@ import {
   vote,
   withOptional,
   type WithoutOptionalFields,
-} from '../commit/names.js';
-import type { Vote } from '../commit/participant.js';
-import { statusOf, type CommitProtocol } from '../commit/protocol.js';
-import { PaxosCommitMachine } from './machine.js';
-import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
-import { MAX_ACCEPTORS, resolveOptions, type PaxosCommitOptions } from './options.js';
-import { initialState, provenOutcome, recordsOf, replay, waitingTransactions, type PaxosCommitState } from './state.js';
+} from '../commit/names.ts';
+import type { Vote } from '../commit/participant.ts';
+import { statusOf, type CommitProtocol } from '../commit/protocol.ts';
+import { PaxosCommitMachine } from './machine.ts';
+import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.ts';
+import { MAX_ACCEPTORS, resolveOptions, type PaxosCommitOptions } from './options.ts';
+import { initialState, provenOutcome, recordsOf, replay, waitingTransactions, type PaxosCommitState } from './state.ts';
 
 const ballotOrZero: Parse<Ballot | null> = (value) => (value === null ? null : parseBallot(value));
 const votes: Parse<Vote[]> = (value) => parseList(value, vote, MAX_PARTICIPANTS);

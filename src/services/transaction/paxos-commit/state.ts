@@ -1,12 +1,12 @@
 /** The state of a Paxos Commit node, and its conversion to and from journal records. */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { seedRandom, streamOf, type RandomState } from '../../../base/core/random.js';
-import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.js';
-import { mayHaveForgotten, outcomeOf, recordOutcome, recordWitnessed } from '../commit/outcomes.js';
-import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';
-import type { WaitingTransaction } from '../commit/protocol.js';
-import { emptyHistory, historyEntries, type CommitHistory } from '../commit/commit-history.js';
-import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { seedRandom, streamOf, type RandomState } from '../../../base/core/random.ts';
+import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.ts';
+import { mayHaveForgotten, outcomeOf, recordOutcome, recordWitnessed } from '../commit/outcomes.ts';
+import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.ts';
+import type { WaitingTransaction } from '../commit/protocol.ts';
+import { emptyHistory, historyEntries, type CommitHistory } from '../commit/commit-history.ts';
+import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.ts';
 
 /** One ballot of a leader: an attempt to learn the chosen votes, or to have votes chosen. */
 export interface Attempt {

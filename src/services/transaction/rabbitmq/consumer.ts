@@ -1,28 +1,28 @@
-import type { Clock } from '../../../base/core/clock.js';
+import type { Clock } from '../../../base/core/clock.ts';
 import {
   ClosedError,
   InvalidOptionError,
   isQuorateError,
   MalformedError,
   QuorateError,
-} from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkHandler } from '../../../base/core/callback-results.js';
-import { asInterruption } from '../../../base/core/interruption.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../base/core/report.js';
-import { systemClock } from '../../../base/core/system.js';
-import { createDecoder } from '../../../base/core/utf8.js';
-import { backOffMs, holdProcess, linkAbort, sleepInBackground, withTimeout } from '../../../base/waiting/index.js';
-import { KeyedMutex } from '../../../base/waiting/keyed-mutex.js';
-import { drain, Runner } from '../../../base/waiting/runner.js';
-import { decideRetry } from '../../../base/waiting/retry-decision.js';
-import { addWork } from '../../../base/waiting/work.js';
-import type { Query } from '../../../io/sql/query.js';
-import { checkName } from '../../../io/sql/table.js';
-import type { Inbox } from '../messages/inbox.js';
-import type { AmqpMessage, ConnectAmqp } from './amqp.js';
-import { checkAmqpName, KEY_HEADER, AmqpSession, RECONNECT_BACKOFF } from './session.js';
+} from '../../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkHandler } from '../../../base/core/callback-results.ts';
+import { asInterruption } from '../../../base/core/interruption.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { reporter, createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../base/core/report.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { createDecoder } from '../../../base/core/utf8.ts';
+import { backOffMs, holdProcess, linkAbort, sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
+import { KeyedMutex } from '../../../base/waiting/keyed-mutex.ts';
+import { drain, Runner } from '../../../base/waiting/runner.ts';
+import { decideRetry } from '../../../base/waiting/retry-decision.ts';
+import { addWork } from '../../../base/waiting/work.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { checkName } from '../../../io/sql/table.ts';
+import type { Inbox } from '../messages/inbox.ts';
+import type { AmqpMessage, ConnectAmqp } from './amqp.ts';
+import { checkAmqpName, KEY_HEADER, AmqpSession, RECONNECT_BACKOFF } from './session.ts';
 
 /** A message from RabbitMQ. */
 export interface RabbitMqMessage<Body = unknown> {

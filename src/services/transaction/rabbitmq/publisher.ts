@@ -1,9 +1,9 @@
 import { Buffer } from 'node:buffer';
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warnOnce } from '../../../base/core/report.js';
-import { systemClock } from '../../../base/core/system.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { warnOnce } from '../../../base/core/report.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import {
   backOffMs,
   deferred,
@@ -13,13 +13,13 @@ import {
   withAnySignal,
   withTimeout,
   type Deferred,
-} from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { encodeMessageBody } from '../messages/message-table.js';
-import type { Message } from '../messages/message.js';
-import { asAdapter } from '../messages/target.js';
-import type { AmqpMessage, ConnectAmqp } from './amqp.js';
-import { checkAmqpName, KEY_HEADER, AmqpSession, RECONNECT_BACKOFF } from './session.js';
+} from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { encodeMessageBody } from '../messages/message-table.ts';
+import type { Message } from '../messages/message.ts';
+import { asAdapter } from '../messages/target.ts';
+import type { AmqpMessage, ConnectAmqp } from './amqp.ts';
+import { checkAmqpName, KEY_HEADER, AmqpSession, RECONNECT_BACKOFF } from './session.ts';
 
 /** Options of {@link toRabbitMq}. Pass `queue` or `exchange`. Neither is declared for you. */
 export interface ToRabbitMqOptions<Body = unknown> {

@@ -1,9 +1,9 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { onAbort, waitAtMost, withTimeout } from '../../../base/waiting/index.js';
-import type { AmqpChannel, AmqpConnection, ConnectAmqp } from './amqp.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { onAbort, waitAtMost, withTimeout } from '../../../base/waiting/index.ts';
+import type { AmqpChannel, AmqpConnection, ConnectAmqp } from './amqp.ts';
 
 /** The header with the key of a message. */
 export const KEY_HEADER = 'quorate-key';

@@ -1,5 +1,5 @@
 /** Keyset pagination over the transactions in one state, for the status page. */
-import { hasEnded, type BrowsePosition, type BrowseQuery, type TransactionRecord } from './store.js';
+import { hasEnded, type BrowsePosition, type BrowseQuery, type TransactionRecord } from './store.ts';
 
 /** Whether a filter selects ended transactions. */
 export function selectsEnded(filter: BrowseQuery['filter']): boolean {

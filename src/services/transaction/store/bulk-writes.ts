@@ -2,12 +2,12 @@
  * Builds the batched SQL writes of the transaction table. A row's `due` column holds the time at which the transaction
  * can be claimed or, once it has ended, its negated end time; so `due > 0` selects unfinished transactions.
  */
-import type { SqlDialect } from '../../../io/sql/database.js';
-import { classifySqlError } from '../../../io/sql/errors.js';
-import type { Query, Row } from '../../../io/sql/query.js';
-import { statement } from '../../../io/sql/statement.js';
-import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
-import { hasEnded, statesBefore, type NewTransaction, type TransactionChange, type TransactionState } from './store.js';
+import type { SqlDialect } from '../../../io/sql/database.ts';
+import { classifySqlError } from '../../../io/sql/errors.ts';
+import type { Query, Row } from '../../../io/sql/query.ts';
+import { statement } from '../../../io/sql/statement.ts';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
+import { hasEnded, statesBefore, type NewTransaction, type TransactionChange, type TransactionState } from './store.ts';
 
 /**
  * Milliseconds since the Unix epoch, by the clock of the database. Local time would repeat when clocks are set back.

@@ -1,5 +1,5 @@
 /** Emulates the optional methods of `TransactionStore` with the required ones, for stores that lack them. */
-import type { AwaitedRecords, TransactionChange, TransactionStore } from './store.js';
+import type { AwaitedRecords, TransactionChange, TransactionStore } from './store.ts';
 
 /** How long an event can stay unseen after a crash in {@link suspendByUpdates}. */
 const RECHECK_MS = 3_600_000;

@@ -1,10 +1,10 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { OverloadedError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import { checkName } from '../../../io/sql/table.js';
-import { SortedPages } from '../../../replication/state/collections/sorted-pages.js';
-import { byPosition, matchesFilter, takePage } from './browse.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { OverloadedError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { checkName } from '../../../io/sql/table.ts';
+import { SortedPages } from '../../../replication/state/collections/sorted-pages.ts';
+import { byPosition, matchesFilter, takePage } from './browse.ts';
 import {
   checkFreshHistory,
   TransactionCounter,
@@ -26,7 +26,7 @@ import {
   type TransactionHistory,
   type TransactionRecord,
   type TransactionStore,
-} from './store.js';
+} from './store.ts';
 
 /** Options of {@link MemoryTransactionStore}. */
 export interface MemoryTransactionStoreOptions {

@@ -2,13 +2,13 @@
  * Carries wakes between coordinators over PostgreSQL's LISTEN/NOTIFY. A wake is a notification that a transaction has
  * changed or ended, so that a coordinator need not wait for its next poll.
  */
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import type { Database } from '../../../io/sql/database.js';
-import { listenerOf, type Listen } from '../../../io/sql/listen.js';
-import { poolOf } from '../../../io/sql/pools.js';
-import { WakeNotifier } from '../../../io/sql/wake-notifier.js';
-import type { TransactionStore } from './store.js';
-import { wakeChannels, type WakeChannel } from './wakes.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { listenerOf, type Listen } from '../../../io/sql/listen.ts';
+import { poolOf } from '../../../io/sql/pools.ts';
+import { WakeNotifier } from '../../../io/sql/wake-notifier.ts';
+import type { TransactionStore } from './store.ts';
+import { wakeChannels, type WakeChannel } from './wakes.ts';
 
 /** All tables of a pool share one notifier. */
 const notifiers = /* @__PURE__ */ sharedWeakMap<object, WakeNotifier>('sagaNotifiers');

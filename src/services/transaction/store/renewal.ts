@@ -2,15 +2,15 @@
  * Renews the leases that a coordinator holds on rows of the SQL transaction table. A lease lasts until the row's `due`
  * time.
  */
-import { withTimeout } from '../../../base/waiting/index.js';
-import { markAsMaintenance } from '../../../io/client/engine-calls.js';
-import type { Database, SqlDialect } from '../../../io/sql/database.js';
-import { knownPoolOf } from '../../../io/sql/pools.js';
-import type { Query } from '../../../io/sql/query.js';
-import { scopeToCall } from '../../../io/sql/pool-share.js';
-import { statement } from '../../../io/sql/statement.js';
-import { NOW } from './bulk-writes.js';
-import { SharedWrites } from './shared-writes.js';
+import { withTimeout } from '../../../base/waiting/index.ts';
+import { markAsMaintenance } from '../../../io/client/engine-calls.ts';
+import type { Database, SqlDialect } from '../../../io/sql/database.ts';
+import { knownPoolOf } from '../../../io/sql/pools.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { scopeToCall } from '../../../io/sql/pool-share.ts';
+import { statement } from '../../../io/sql/statement.ts';
+import { NOW } from './bulk-writes.ts';
+import { SharedWrites } from './shared-writes.ts';
 
 interface Renewal {
   readonly table: string;

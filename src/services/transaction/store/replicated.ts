@@ -2,11 +2,11 @@
  * Implements `TransactionStore` on a replicated state. Compatibility: each newer call has a fallback, for members that
  * still run an older release.
  */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
-import { checkName } from '../../../io/sql/table.js';
-import type { Calls } from '../../../replication/state/define.js';
-import type { transactionState } from './state.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkName } from '../../../io/sql/table.ts';
+import type { Calls } from '../../../replication/state/define.ts';
+import type { transactionState } from './state.ts';
 import {
   checkFreshHistory,
   hasEnded,
@@ -16,8 +16,8 @@ import {
   type TransactionHistory,
   type TransactionRecord,
   type TransactionStore,
-} from './store.js';
-import { overdueNamesByCount, suspendByUpdates, wokenByReads } from './fallbacks.js';
+} from './store.ts';
+import { overdueNamesByCount, suspendByUpdates, wokenByReads } from './fallbacks.ts';
 
 type AllCalls = Calls<typeof transactionState>;
 type NewerCall = 'claimable' | 'cleanable' | 'listIds' | 'overdueNames' | 'page' | 'suspend';

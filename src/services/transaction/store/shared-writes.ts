@@ -1,8 +1,8 @@
-import { isQuorateError } from '../../../base/core/errors.js';
-import { localBounds, toCommitError, type Database } from '../../../io/sql/database.js';
-import { classifySqlError } from '../../../io/sql/errors.js';
-import type { Query } from '../../../io/sql/query.js';
-import { Batch } from '../../../base/waiting/batch.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { localBounds, toCommitError, type Database } from '../../../io/sql/database.ts';
+import { classifySqlError } from '../../../io/sql/errors.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { Batch } from '../../../base/waiting/batch.ts';
 
 /** A kind of write. Its functions may be retried. */
 export interface WriteKind<Item, Result> {

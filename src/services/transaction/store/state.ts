@@ -1,9 +1,9 @@
 /** The replicated state machine that stores transactions and their step records, as an alternative to SQL tables. */
-import { map } from '../../../replication/state/collections/map.js';
-import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
-import { defineBuiltInState, type CommandState, type QueryState } from '../../../replication/state/define.js';
-import { parseStoredName } from '../records.js';
-import { matchesFilter, selectsEnded, takePage } from './browse.js';
+import { map } from '../../../replication/state/collections/map.ts';
+import { orderedMap } from '../../../replication/state/collections/ordered-map.ts';
+import { defineBuiltInState, type CommandState, type QueryState } from '../../../replication/state/define.ts';
+import { parseStoredName } from '../records.ts';
+import { matchesFilter, selectsEnded, takePage } from './browse.ts';
 import {
   TransactionCounter,
   hasEnded,
@@ -19,7 +19,7 @@ import {
   type TransactionCount,
   type TransactionHistory,
   type TransactionRecord,
-} from './store.js';
+} from './store.ts';
 
 /** A stored transaction, with timestamps from the replicated log's clock. */
 interface StoredTransaction extends Omit<TransactionRecord, 'id' | 'ageMs' | 'dueInMs'> {

@@ -1,8 +1,8 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import type { Database } from '../../../io/sql/database.js';
-import type { Query } from '../../../io/sql/query.js';
-import { checkName } from '../../../io/sql/table.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { checkName } from '../../../io/sql/table.ts';
 
 /**
  * The state of a transaction. `open`: nothing is decided. `committing`, `aborting`: the decision is final and is being

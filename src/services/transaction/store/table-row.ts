@@ -1,5 +1,5 @@
-import type { Row } from '../../../io/sql/query.js';
-import type { TransactionRecord, TransactionState } from './store.js';
+import type { Row } from '../../../io/sql/query.ts';
+import type { TransactionRecord, TransactionState } from './store.ts';
 
 /** Converts a row of a `TransactionTable`, which was selected with the database's time as `now_ms`. */
 export function recordOf(row: Row): TransactionRecord {

@@ -1,12 +1,12 @@
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
-import type { Database } from '../../../io/sql/database.js';
-import { classifySqlError } from '../../../io/sql/errors.js';
-import type { Listen } from '../../../io/sql/listen.js';
-import { changedRows, type Query, type Row } from '../../../io/sql/query.js';
-import { scopeToCall } from '../../../io/sql/pool-share.js';
-import { statement } from '../../../io/sql/statement.js';
-import { checkName, inAppSchema, SqlTable, readTableOption } from '../../../io/sql/table.js';
-import { selectsEnded } from './browse.js';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { classifySqlError } from '../../../io/sql/errors.ts';
+import type { Listen } from '../../../io/sql/listen.ts';
+import { changedRows, type Query, type Row } from '../../../io/sql/query.ts';
+import { scopeToCall } from '../../../io/sql/pool-share.ts';
+import { statement } from '../../../io/sql/statement.ts';
+import { checkName, inAppSchema, SqlTable, readTableOption } from '../../../io/sql/table.ts';
+import { selectsEnded } from './browse.ts';
 import {
   assignments,
   BulkWrites,
@@ -18,10 +18,10 @@ import {
   NOW,
   Parameters,
   type Update,
-} from './bulk-writes.js';
-import { wakeByNotify } from './postgres-wakes.js';
-import { renewLeases } from './renewal.js';
-import { SharedWrites, type WriteKind } from './shared-writes.js';
+} from './bulk-writes.ts';
+import { wakeByNotify } from './postgres-wakes.ts';
+import { renewLeases } from './renewal.ts';
+import { SharedWrites, type WriteKind } from './shared-writes.ts';
 import {
   checkFreshHistory,
   idToFind,
@@ -41,8 +41,8 @@ import {
   type TransactionRecord,
   type TransactionState,
   type TransactionStore,
-} from './store.js';
-import { recordOf } from './table-row.js';
+} from './store.ts';
+import { recordOf } from './table-row.ts';
 
 /** Options of {@link TransactionTable}. */
 export interface TransactionTableOptions {

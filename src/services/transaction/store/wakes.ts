@@ -2,10 +2,10 @@
  * A wake is a notification between the coordinators of a store that a transaction has changed or ended. It lets the
  * receiver act before its next poll. Wakes may be lost or duplicated, so the receiver always reads the store.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { waitAtMost } from '../../../base/waiting/index.js';
-import { hasEnded, type TransactionChange, type TransactionStore } from './store.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { waitAtMost } from '../../../base/waiting/index.ts';
+import { hasEnded, type TransactionChange, type TransactionStore } from './store.ts';
 
 /**
  * A wake is one of these prefixes followed by a transaction id. `CHANGED` means that the transaction is due, or has a

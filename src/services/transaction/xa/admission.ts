@@ -2,8 +2,8 @@
  * Decides when an XA branch may take a connection from the pool, so that branches which wait for row locks cannot
  * starve the transaction that holds those locks.
  */
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { isQuorateError } from '../../../base/core/errors.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
 import {
   backOffMs,
   deferred,
@@ -11,11 +11,11 @@ import {
   sleepInBackground,
   waitAtMost,
   type Deferred,
-} from '../../../base/waiting/index.js';
-import type { Database } from '../../../io/sql/database.js';
-import { knownPoolOf, poolOf } from '../../../io/sql/pools.js';
-import type { BranchContext } from '../branch.js';
-import type { BranchBounds } from './pinned-connections.js';
+} from '../../../base/waiting/index.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { knownPoolOf, poolOf } from '../../../io/sql/pools.ts';
+import type { BranchContext } from '../branch.ts';
+import type { BranchBounds } from './pinned-connections.ts';
 
 /** The lock timeout of a branch that holds the pool's last connection. MariaDB and MySQL round it up to a second. */
 const BRIEF_LOCK_TIMEOUT_MS = 20;

@@ -1,19 +1,19 @@
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { asOneCall } from '../../../base/core/outcome.js';
-import type { Database } from '../../../io/sql/database.js';
-import type { Query } from '../../../io/sql/query.js';
-import { statement } from '../../../io/sql/statement.js';
-import { readLimitOption, storableReason } from '../../../io/sql/table.js';
-import { preparedBranches, type Branch, type BranchContext, type BranchWork } from '../branch.js';
-import { checkStore, readDecision, type DecisionStore } from '../decision.js';
-import { BranchFence } from '../fence.js';
-import { endBranch, nameOf, runFenced } from '../finish.js';
-import { Admission } from './admission.js';
-import type { BranchId, PreparedBranch, XaEngine } from './engine.js';
-import { PinnedConnections } from './pinned-connections.js';
-import { mysqlXa } from './mysql.js';
-import { postgresXa } from './postgres.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { asOneCall } from '../../../base/core/outcome.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { statement } from '../../../io/sql/statement.ts';
+import { readLimitOption, storableReason } from '../../../io/sql/table.ts';
+import { preparedBranches, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
+import { checkStore, readDecision, type DecisionStore } from '../decision.ts';
+import { BranchFence } from '../fence.ts';
+import { endBranch, nameOf, runFenced } from '../finish.ts';
+import { Admission } from './admission.ts';
+import type { BranchId, PreparedBranch, XaEngine } from './engine.ts';
+import { PinnedConnections } from './pinned-connections.ts';
+import { mysqlXa } from './mysql.ts';
+import { postgresXa } from './postgres.ts';
 
 /** Options of {@link XaBranches}. */
 export interface XaOptions {

@@ -2,10 +2,10 @@
  * The interface to a database's two-phase commit (XA), with the helpers that its PostgreSQL and MySQL implementations
  * share.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import type { Query } from '../../../io/sql/query.js';
-import type { BranchBounds } from './pinned-connections.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import type { BranchBounds } from './pinned-connections.ts';
 
 /** A setting of PostgreSQL that is `on` in a transaction that will be prepared. */
 export const IN_XA = 'quorate.xa';

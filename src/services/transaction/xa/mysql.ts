@@ -2,15 +2,15 @@
  * Prepared transaction branches on MariaDB and MySQL, using their `XA` statements. Each branch also inserts a row into
  * the fence table, which reveals its age and whether it has committed.
  */
-import { crc32 } from '../../../base/core/crc32.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { causesOf } from '../../../base/core/reason.js';
-import { warn } from '../../../base/core/report.js';
-import { decoder, encoder } from '../../../base/core/utf8.js';
-import { withAutocommit } from '../../../io/sql/autocommit.js';
-import { fullReasonOf, preparedFaultOf } from '../../../io/sql/errors.js';
-import type { Query, Row } from '../../../io/sql/query.js';
-import { lockTimeoutSql } from '../finish.js';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { causesOf } from '../../../base/core/reason.ts';
+import { warn } from '../../../base/core/report.ts';
+import { decoder, encoder } from '../../../base/core/utf8.ts';
+import { withAutocommit } from '../../../io/sql/autocommit.ts';
+import { fullReasonOf, preparedFaultOf } from '../../../io/sql/errors.ts';
+import type { Query, Row } from '../../../io/sql/query.ts';
+import { lockTimeoutSql } from '../finish.ts';
 import {
   alreadyPreparedError,
   decode,
@@ -19,8 +19,8 @@ import {
   type BranchId,
   type PreparedBranch,
   type XaEngine,
-} from './engine.js';
-import type { BranchBounds } from './pinned-connections.js';
+} from './engine.ts';
+import type { BranchBounds } from './pinned-connections.ts';
 
 /** The `formatID` that marks this package's XA ids. Compatibility: version 0.1.0 supports only this format. */
 const OWN_FORMAT = 7_697_013;

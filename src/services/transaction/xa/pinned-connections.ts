@@ -2,10 +2,10 @@
  * Lets a prepared XA branch on MariaDB or MySQL keep its connection for a short time, so that it can usually be
  * committed on that same connection.
  */
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { onDeadline, sleepInBackground, holdProcessUntil } from '../../../base/waiting/index.js';
-import type { Database, TransactionBounds } from '../../../io/sql/database.js';
-import type { Query } from '../../../io/sql/query.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { onDeadline, sleepInBackground, holdProcessUntil } from '../../../base/waiting/index.ts';
+import type { Database, TransactionBounds } from '../../../io/sql/database.ts';
+import type { Query } from '../../../io/sql/query.ts';
 
 /**
  * How long a connection stays pinned to its prepared branch. Meanwhile no other connection can end the branch, and

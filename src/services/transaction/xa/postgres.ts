@@ -2,11 +2,11 @@
  * Prepared transaction branches on PostgreSQL, using `PREPARE TRANSACTION`. Each is named
  * `quorate:COORDINATOR:TRANSACTION:BRANCH`, so that recovery can find it.
  */
-import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import type { TransactionBounds } from '../../../io/sql/database.js';
-import { preparedFaultOf } from '../../../io/sql/errors.js';
-import { commandOf, type Row } from '../../../io/sql/query.js';
-import { statement } from '../../../io/sql/statement.js';
+import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
+import type { TransactionBounds } from '../../../io/sql/database.ts';
+import { preparedFaultOf } from '../../../io/sql/errors.ts';
+import { commandOf, type Row } from '../../../io/sql/query.ts';
+import { statement } from '../../../io/sql/statement.ts';
 import {
   alreadyPreparedError,
   decode,
@@ -16,7 +16,7 @@ import {
   type BranchId,
   type PreparedBranch,
   type XaEngine,
-} from './engine.js';
+} from './engine.ts';
 
 /** The longest name that PostgreSQL allows for a prepared transaction. */
 const MAX_NAME_BYTES = 199;

@@ -1,12 +1,12 @@
 /** Parses the command line of `quorate jobs`. */
-import type { JobOptions } from '../../../services/jobs/draft.js';
-import type { JobState } from '../../../services/jobs/engine.js';
-import { LISTED_STATES, type JobChange } from '../../../services/jobs/operate.js';
-import { MAX_MS } from '../../../services/jobs/rules.js';
-import { ENGINE_OPTIONS, resolveEngineLocation, type EngineLocation } from '../engines.js';
-import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
-import { MOVE_OPTIONS, parseMoveTarget, type MoveTarget } from '../store/choice.js';
-import { parseVerb, operandsError, type Grammar } from '../verbs.js';
+import type { JobOptions } from '../../../services/jobs/draft.ts';
+import type { JobState } from '../../../services/jobs/engine.ts';
+import { LISTED_STATES, type JobChange } from '../../../services/jobs/operate.ts';
+import { MAX_MS } from '../../../services/jobs/rules.ts';
+import { ENGINE_OPTIONS, resolveEngineLocation, type EngineLocation } from '../engines.ts';
+import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.ts';
+import { MOVE_OPTIONS, parseMoveTarget, type MoveTarget } from '../store/choice.ts';
+import { parseVerb, operandsError, type Grammar } from '../verbs.ts';
 
 export const JOBS_OPTIONS = {
   ...ENGINE_OPTIONS,

@@ -1,11 +1,11 @@
-import { borrowConnections } from '../../../io/sql/table-access.js';
-import type { Jobs } from '../../../services/jobs/jobs.js';
-import { connectJobs } from '../../../services/jobs/node/member.js';
-import { connectRedisJobs } from '../../../services/jobs/redis/connect.js';
-import { SqlJobs } from '../../../services/jobs/sql/sql-jobs.js';
-import { openMemberPart, openServerPart } from '../app.js';
-import type { EngineOpeners } from '../engines.js';
-import { usageError } from '../shell.js';
+import { borrowConnections } from '../../../io/sql/table-access.ts';
+import type { Jobs } from '../../../services/jobs/jobs.ts';
+import { connectJobs } from '../../../services/jobs/node/member.ts';
+import { connectRedisJobs } from '../../../services/jobs/redis/connect.ts';
+import { SqlJobs } from '../../../services/jobs/sql/sql-jobs.ts';
+import { openMemberPart, openServerPart } from '../app.ts';
+import type { EngineOpeners } from '../engines.ts';
+import { usageError } from '../shell.ts';
 
 /** How the `quorate jobs` command connects to each kind of engine. */
 export const JOB_ENGINES: EngineOpeners<Jobs> = {

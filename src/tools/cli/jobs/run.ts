@@ -1,6 +1,6 @@
-import { systemClock } from '../../../base/core/system.js';
-import { MAX_BATCH } from '../../../services/jobs/engine.js';
-import type { Jobs } from '../../../services/jobs/jobs.js';
+import { systemClock } from '../../../base/core/system.ts';
+import { MAX_BATCH } from '../../../services/jobs/engine.ts';
+import type { Jobs } from '../../../services/jobs/jobs.ts';
 import {
   changeJobs,
   explainJobs,
@@ -9,18 +9,18 @@ import {
   removeSchedule,
   retryDead,
   runRetriesNow,
-} from '../../../services/jobs/operate.js';
-import { mostOverdue, problemsOf, type QueueReport } from '../../../services/jobs/problems.js';
-import type { Queue } from '../../../services/jobs/queue.js';
-import { withEngine } from '../engines.js';
-import { helpText } from '../help.js';
-import { moveJobs } from '../move/jobs.js';
-import { printMoveReport } from '../move/report.js';
-import { createPrinter, shutdownSignal, type Streams, type PrintResult } from '../shell.js';
-import { escapeControls } from '../terminal.js';
-import type { JobsCommand, QueueAction } from './arguments.js';
-import { JOB_ENGINES } from './connect.js';
-import { jobRow, jobsText, jobText, problemsText, queuesText, schedulesText } from './text.js';
+} from '../../../services/jobs/operate.ts';
+import { mostOverdue, problemsOf, type QueueReport } from '../../../services/jobs/problems.ts';
+import type { Queue } from '../../../services/jobs/queue.ts';
+import { withEngine } from '../engines.ts';
+import { helpText } from '../help.ts';
+import { moveJobs } from '../move/jobs.ts';
+import { printMoveReport } from '../move/report.ts';
+import { createPrinter, shutdownSignal, type Streams, type PrintResult } from '../shell.ts';
+import { escapeControls } from '../terminal.ts';
+import type { JobsCommand, QueueAction } from './arguments.ts';
+import { JOB_ENGINES } from './connect.ts';
+import { jobRow, jobsText, jobText, problemsText, queuesText, schedulesText } from './text.ts';
 
 /**
  * `jobs list` shows why a job is waiting for at most this many jobs, because the lookup costs one request per job key.

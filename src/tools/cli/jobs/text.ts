@@ -1,8 +1,8 @@
-import { describeWait, describeTiming, type ExplainedJob } from '../../../services/jobs/operate.js';
-import { durationText, type QueueCounts, type QueueProblem } from '../../../services/jobs/problems.js';
-import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
-import { escapeControls } from '../terminal.js';
-import { truncateCell, table, timeText } from '../text.js';
+import { describeWait, describeTiming, type ExplainedJob } from '../../../services/jobs/operate.ts';
+import { durationText, type QueueCounts, type QueueProblem } from '../../../services/jobs/problems.ts';
+import type { ScheduleInfo } from '../../../services/jobs/schedules/record.ts';
+import { escapeControls } from '../terminal.ts';
+import { truncateCell, table, timeText } from '../text.ts';
 
 /** Formats queues and their counts as a table. */
 export function queuesText(queues: readonly QueueCounts[]): string {

@@ -2,10 +2,10 @@
  * Implements `quorate jobs move`, which moves queues from one engine to another. The messages below tell the operator
  * why a job was left behind, or what else needs attention.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { systemRandomId } from '../../../base/core/system.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { systemRandomId } from '../../../base/core/system.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
 import {
   MAX_BATCH,
   type JobEngine,
@@ -14,14 +14,14 @@ import {
   type NewJob,
   type Settlement,
   type StoredJob,
-} from '../../../services/jobs/engine.js';
-import { ifSupported } from '../../../services/jobs/health.js';
-import { JobsLink } from '../../../services/jobs/link.js';
-import { MAX_MS } from '../../../services/jobs/rules.js';
-import { readRecord } from '../../../services/jobs/schedules/record.js';
-import { createScheduleChange } from '../../../services/jobs/schedules/stored.js';
-import { movedToken } from '../../../services/jobs/sql/tokens.js';
-import { ItemsByReason, sameEngineError, tokenRollbackError, type MoveReport } from './report.js';
+} from '../../../services/jobs/engine.ts';
+import { ifSupported } from '../../../services/jobs/health.ts';
+import { JobsLink } from '../../../services/jobs/link.ts';
+import { MAX_MS } from '../../../services/jobs/rules.ts';
+import { readRecord } from '../../../services/jobs/schedules/record.ts';
+import { createScheduleChange } from '../../../services/jobs/schedules/stored.ts';
+import { movedToken } from '../../../services/jobs/sql/tokens.ts';
+import { ItemsByReason, sameEngineError, tokenRollbackError, type MoveReport } from './report.ts';
 
 const DRAIN_ADVICE = 'let a worker of the old engine finish it, and move again';
 const RUNNING = 'is running; stop its worker, and move again. After a crash, wait until its lease has expired';

@@ -1,11 +1,11 @@
 /** Implements `quorate kv copy`, which copies keys from one store to another. */
-import { QuorateError } from '../../../base/core/errors.js';
-import { systemRandomId } from '../../../base/core/system.js';
-import { engineOf } from '../../../services/coordination/create-store.js';
-import type { Entry } from '../../../services/coordination/entry.js';
-import { parseCounter, skipAfterRestore } from '../../../services/coordination/recipes/id-blocks.js';
-import type { CoordinationStore as Store } from '../../../services/coordination/store.js';
-import { ItemsByReason, sameEngineError, tokenRollbackError, type MoveReport } from './report.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { systemRandomId } from '../../../base/core/system.ts';
+import { engineOf } from '../../../services/coordination/create-store.ts';
+import type { Entry } from '../../../services/coordination/entry.ts';
+import { parseCounter, skipAfterRestore } from '../../../services/coordination/recipes/id-blocks.ts';
+import type { CoordinationStore as Store } from '../../../services/coordination/store.ts';
+import { ItemsByReason, sameEngineError, tokenRollbackError, type MoveReport } from './report.ts';
 
 const OWNED_BY_SESSION = 'held by a session, so not copied; stop the owner before you use the new store';
 const CHANGED_DURING_COPY = 'changed during the copy; stop all writers, and copy again';

@@ -1,7 +1,7 @@
 /** The report that `quorate kv copy` and `quorate jobs move` print, and the errors that they share. */
-import { QuorateError } from '../../../base/core/errors.js';
-import { createPrinter, usageError, type Streams } from '../shell.js';
-import { escapeControls } from '../terminal.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { createPrinter, usageError, type Streams } from '../shell.ts';
+import { escapeControls } from '../terminal.ts';
 
 /** How many names are kept for each reason. */
 const MAX_NAMES = 20;

@@ -1,4 +1,4 @@
-import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
+import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.ts';
 import {
   MOVE_OPTIONS,
   parseMoveTarget,
@@ -6,8 +6,8 @@ import {
   resolveStoreChoice,
   type MoveTarget,
   type StoreChoice,
-} from './choice.js';
-import { parseClusterCommand, type OperateCommand, type StartCommand } from './cluster-arguments.js';
+} from './choice.ts';
+import { parseClusterCommand, type OperateCommand, type StartCommand } from './cluster-arguments.ts';
 
 /** The options of `lock` and `elect`. */
 export const LOCK_OPTIONS = {

@@ -1,6 +1,6 @@
-import { checkNodeId } from '../../../base/core/node-id.js';
-import { warn } from '../../../base/core/report.js';
-import { quoteArg, usageError, type parseOptions } from '../shell.js';
+import { checkNodeId } from '../../../base/core/node-id.ts';
+import { warn } from '../../../base/core/report.ts';
+import { quoteArg, usageError, type parseOptions } from '../shell.ts';
 
 /** The options shared by all commands that use a store. */
 export const STORE_OPTIONS = {

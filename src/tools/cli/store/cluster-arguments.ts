@@ -1,14 +1,14 @@
 /** Parses the command line of `quorate cluster`. */
-import type { StatefulSetOptions } from '../../../replication/state/node/stateful-set.js';
-import { GROUP as APP } from '../../../services/app/embedded/state.js';
-import { GROUP as JOBS } from '../../../services/jobs/embedded/replica.js';
-import { GROUP as STREAMS, MAX_KEYS_LIMIT } from '../../../services/stream/embedded/replica.js';
-import type { ShownPayloads } from '../../inspect/options.js';
-import { parseJournalKeys, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
-import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
-import { parseMember, STORE_OPTIONS, resolveStoreChoice, type StoreChoice } from './choice.js';
-import { ETCD_OPTIONS, parseEtcdAccess, type EtcdAccess } from './etcd-arguments.js';
-import { POD_OPTIONS, parseStatefulSet } from './stateful-set.js';
+import type { StatefulSetOptions } from '../../../replication/state/node/stateful-set.ts';
+import { GROUP as APP } from '../../../services/app/embedded/state.ts';
+import { GROUP as JOBS } from '../../../services/jobs/embedded/replica.ts';
+import { GROUP as STREAMS, MAX_KEYS_LIMIT } from '../../../services/stream/embedded/replica.ts';
+import type { ShownPayloads } from '../../inspect/options.ts';
+import { parseJournalKeys, KEY_OPTIONS, type JournalKeys } from '../journal-keys.ts';
+import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.ts';
+import { parseMember, STORE_OPTIONS, resolveStoreChoice, type StoreChoice } from './choice.ts';
+import { ETCD_OPTIONS, parseEtcdAccess, type EtcdAccess } from './etcd-arguments.ts';
+import { POD_OPTIONS, parseStatefulSet } from './stateful-set.ts';
 
 const START_OPTIONS = {
   id: { type: 'string' },

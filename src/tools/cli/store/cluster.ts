@@ -2,28 +2,28 @@
  * Runs the `quorate cluster` commands that operate on a running cluster: status, add, remove, transfer, promote and
  * backup.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { systemClock } from '../../../base/core/system.js';
-import { seeRecoveryGuide } from '../../../replication/log/log-errors.js';
-import { describeCapacity, percentOf, type Capacity } from '../../../replication/state/capacity.js';
-import type { ClusterStatus, MemberStatus } from '../../../replication/state/cluster/status.js';
-import { every } from '../../../replication/state/every.js';
-import { GROUP as APP } from '../../../services/app/embedded/state.js';
-import { storeStatus } from '../../../services/coordination/embedded/access.js';
-import type { StoreStatus } from '../../../services/coordination/embedded/service.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { seeRecoveryGuide } from '../../../replication/log/log-errors.ts';
+import { describeCapacity, percentOf, type Capacity } from '../../../replication/state/capacity.ts';
+import type { ClusterStatus, MemberStatus } from '../../../replication/state/cluster/status.ts';
+import { every } from '../../../replication/state/every.ts';
+import { GROUP as APP } from '../../../services/app/embedded/state.ts';
+import { storeStatus } from '../../../services/coordination/embedded/access.ts';
+import type { StoreStatus } from '../../../services/coordination/embedded/service.ts';
 import {
   connectStore,
   type ConnectedStore,
   type ConnectStoreOptions,
-} from '../../../services/coordination/node/member.js';
-import { afterBackupText } from '../journal-instructions.js';
-import { shutdownSignal, type Streams } from '../shell.js';
-import { escapeControls } from '../terminal.js';
-import { reportText, table } from '../text.js';
-import type { OperateCommand, Operation } from './cluster-arguments.js';
-import { resolveConnection } from './connect.js';
-import { findGroup } from './groups.js';
-import { promote, requireMember } from './promote.js';
+} from '../../../services/coordination/node/member.ts';
+import { afterBackupText } from '../journal-instructions.ts';
+import { shutdownSignal, type Streams } from '../shell.ts';
+import { escapeControls } from '../terminal.ts';
+import { reportText, table } from '../text.ts';
+import type { OperateCommand, Operation } from './cluster-arguments.ts';
+import { resolveConnection } from './connect.ts';
+import { findGroup } from './groups.ts';
+import { promote, requireMember } from './promote.ts';
 
 /** How long to search for the leader, in milliseconds: enough for several elections. */
 const LEADER_TIMEOUT_MS = 10_000;

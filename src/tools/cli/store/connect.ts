@@ -3,21 +3,21 @@
  * ZooKeeper, NATS, PostgreSQL or Redis.
  */
 import { readFile } from 'node:fs/promises';
-import { warn } from '../../../base/core/report.js';
-import { readText } from '../../../base/core/text.js';
-import { resolveClusterTls } from '../../../services/app/node/cluster.js';
-import { driverUrl, readStoreUrl, shownScheme, type StoreUrl } from '../../../services/app/node/url.js';
-import { connectConsul } from '../../../services/coordination/consul/connect.js';
-import { connectEtcd } from '../../../services/coordination/etcd/connect.js';
-import { connectNats, type NatsOptions } from '../../../services/coordination/nats/connect.js';
-import { connectStore, type ConnectStoreOptions } from '../../../services/coordination/node/member.js';
-import { connectPostgres } from '../../../services/coordination/postgres/connect.js';
-import { connectRedis } from '../../../services/coordination/redis/connect.js';
-import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { connectZooKeeper } from '../../../services/coordination/zookeeper/connect.js';
-import { readMembers, openMemberPart, openServerPart } from '../app.js';
-import { parseNumberOption, usageError } from '../shell.js';
-import type { StoreChoice } from './choice.js';
+import { warn } from '../../../base/core/report.ts';
+import { readText } from '../../../base/core/text.ts';
+import { resolveClusterTls } from '../../../services/app/node/cluster.ts';
+import { driverUrl, readStoreUrl, shownScheme, type StoreUrl } from '../../../services/app/node/url.ts';
+import { connectConsul } from '../../../services/coordination/consul/connect.ts';
+import { connectEtcd } from '../../../services/coordination/etcd/connect.ts';
+import { connectNats, type NatsOptions } from '../../../services/coordination/nats/connect.ts';
+import { connectStore, type ConnectStoreOptions } from '../../../services/coordination/node/member.ts';
+import { connectPostgres } from '../../../services/coordination/postgres/connect.ts';
+import { connectRedis } from '../../../services/coordination/redis/connect.ts';
+import type { CoordinationStore } from '../../../services/coordination/store.ts';
+import { connectZooKeeper } from '../../../services/coordination/zookeeper/connect.ts';
+import { readMembers, openMemberPart, openServerPart } from '../app.ts';
+import { parseNumberOption, usageError } from '../shell.ts';
+import type { StoreChoice } from './choice.ts';
 
 interface StoreConnector {
   /** The engine's URL parameters, in addition to `prefix` and the TLS and password parameters. */

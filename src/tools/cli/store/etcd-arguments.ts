@@ -1,4 +1,4 @@
-import { usageError, type parseOptions } from '../shell.js';
+import { usageError, type parseOptions } from '../shell.ts';
 
 /** The options of `cluster start` that control access to `--etcd-port`. */
 export const ETCD_OPTIONS = {

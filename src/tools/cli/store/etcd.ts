@@ -1,9 +1,9 @@
-import { readTextFile } from '../../../base/config/node/text-file.js';
-import { TlsReloader } from '../../../replication/state/node/tls-files.js';
-import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
-import type { GatewayOptions } from '../../../services/coordination/etcd-gateway/request-guard.js';
-import { openEtcdServer, type EtcdServer } from '../../../services/coordination/etcd-server/server.js';
-import type { StartCommand } from './cluster-arguments.js';
+import { readTextFile } from '../../../base/config/node/text-file.ts';
+import { TlsReloader } from '../../../replication/state/node/tls-files.ts';
+import type { StoreMember } from '../../../services/coordination/embedded/replica.ts';
+import type { GatewayOptions } from '../../../services/coordination/etcd-gateway/request-guard.ts';
+import { openEtcdServer, type EtcdServer } from '../../../services/coordination/etcd-server/server.ts';
+import type { StartCommand } from './cluster-arguments.ts';
 
 /**
  * Starts a member's etcd-compatible server, and reloads its TLS files when they change.

@@ -2,19 +2,19 @@
  * Finds the replication group that a command should talk to. Cluster members can run several groups, each of which
  * hosts one part: a store, jobs, streams, a replicated state or a whole app.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { systemClock } from '../../../base/core/system.js';
-import type { Transport } from '../../../base/core/transport.js';
-import { sleep } from '../../../base/waiting/index.js';
-import { ChannelRequests } from '../../../io/requests/request.js';
-import { describeGroup, GROUPS_CHANNEL, isPartGroup } from '../../../replication/state/cluster/groups.js';
-import type { Part, PartGroup } from '../../../replication/state/cluster/groups.js';
-import { openClientTransport } from '../../../replication/state/node/connect.js';
-import { openStateRequests } from '../../../replication/state/service.js';
-import { GROUP as APP } from '../../../services/app/embedded/state.js';
-import type { ConnectStoreOptions } from '../../../services/coordination/node/member.js';
-import { usageError } from '../shell.js';
-import type { StoreChoice } from './choice.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import type { Transport } from '../../../base/core/transport.ts';
+import { sleep } from '../../../base/waiting/index.ts';
+import { ChannelRequests } from '../../../io/requests/request.ts';
+import { describeGroup, GROUPS_CHANNEL, isPartGroup } from '../../../replication/state/cluster/groups.ts';
+import type { Part, PartGroup } from '../../../replication/state/cluster/groups.ts';
+import { openClientTransport } from '../../../replication/state/node/connect.ts';
+import { openStateRequests } from '../../../replication/state/service.ts';
+import { GROUP as APP } from '../../../services/app/embedded/state.ts';
+import type { ConnectStoreOptions } from '../../../services/coordination/node/member.ts';
+import { usageError } from '../shell.ts';
+import type { StoreChoice } from './choice.ts';
 
 /** How long to wait for members to list their groups, in milliseconds. */
 const DISCOVERY_TIMEOUT_MS = 3000;

@@ -1,8 +1,8 @@
-import type { Entry } from '../../../services/coordination/entry.js';
-import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.js';
-import { shutdownSignal, type Streams } from '../shell.js';
-import { escapeControls } from '../terminal.js';
-import type { StoreCommand } from './arguments.js';
+import type { Entry } from '../../../services/coordination/entry.ts';
+import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.ts';
+import { shutdownSignal, type Streams } from '../shell.ts';
+import { escapeControls } from '../terminal.ts';
+import type { StoreCommand } from './arguments.ts';
 
 type KeyCommand = Extract<StoreCommand, { readonly type: 'get' | 'put' | 'delete' | 'list' | 'watch' }>;
 

@@ -2,17 +2,17 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, hostname } from 'node:os';
-import { meaningOf } from '../../../base/core/error-meaning.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { systemClock } from '../../../base/core/system.js';
-import { onAbort, waitAtMost, withAnySignal, withTimeout } from '../../../base/waiting/index.js';
-import type { Grant } from '../../../services/coordination/recipes/grant.js';
-import { Mutex } from '../../../services/coordination/recipes/mutex.js';
-import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { shutdownSignal, usageError } from '../shell.js';
-import { escapeControls } from '../terminal.js';
-import type { StoreCommand } from './arguments.js';
+import { meaningOf } from '../../../base/core/error-meaning.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { onAbort, waitAtMost, withAnySignal, withTimeout } from '../../../base/waiting/index.ts';
+import type { Grant } from '../../../services/coordination/recipes/grant.ts';
+import { Mutex } from '../../../services/coordination/recipes/mutex.ts';
+import type { CoordinationStore } from '../../../services/coordination/store.ts';
+import { shutdownSignal, usageError } from '../shell.ts';
+import { escapeControls } from '../terminal.ts';
+import type { StoreCommand } from './arguments.ts';
 
 type LockCommand = Extract<StoreCommand, { readonly type: 'lock' | 'elect' }>;
 

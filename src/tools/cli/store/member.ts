@@ -2,35 +2,35 @@
  * Implements `quorate cluster start`: runs a cluster member, with an optional status page and etcd gateway, and logs
  * its role changes and problems.
  */
-import { readTextFile } from '../../../base/config/node/text-file.js';
-import { parseAddress } from '../../../base/core/address.js';
-import { systemClock } from '../../../base/core/system.js';
-import { deferred, unlessAborted } from '../../../base/waiting/index.js';
-import type { FileJournal } from '../../../io/storage/file/file-journal.js';
-import { seeRecoveryGuide } from '../../../replication/log/log-errors.js';
-import type { MemberProblem } from '../../../replication/log/problems.js';
-import { every } from '../../../replication/state/every.js';
-import type { RunningApp } from '../../../services/app/app.js';
-import { GROUP as APP } from '../../../services/app/embedded/state.js';
-import { openApp } from '../../../services/app/node/open.js';
-import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
-import { openStore } from '../../../services/coordination/node/member.js';
-import { GROUP as JOBS, type MemberJobs } from '../../../services/jobs/embedded/replica.js';
-import { openJobs } from '../../../services/jobs/node/member.js';
-import { GROUP as STREAMS, type MemberStreams } from '../../../services/stream/embedded/replica.js';
-import { openStreams } from '../../../services/stream/node/member.js';
-import { openInspection, type OpenInspection, type OpenInspectionOptions } from '../../inspect/node/open.js';
-import { capacityMetrics } from '../../metrics/collectors/capacity.js';
-import { jobMetrics } from '../../metrics/collectors/jobs.js';
-import { raftMetrics, sessionMetrics, storeMetrics } from '../../metrics/collectors/raft.js';
-import { streamMetrics } from '../../metrics/collectors/streams.js';
-import { Metrics } from '../../metrics/metrics.js';
-import { readJournalKeys } from '../journal-keys.js';
-import { shutdownSignal, type Streams } from '../shell.js';
-import { escapeControls } from '../terminal.js';
-import type { StartCommand } from './cluster-arguments.js';
-import { resolveConnection } from './connect.js';
-import { serveEtcd } from './etcd.js';
+import { readTextFile } from '../../../base/config/node/text-file.ts';
+import { parseAddress } from '../../../base/core/address.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { deferred, unlessAborted } from '../../../base/waiting/index.ts';
+import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
+import { seeRecoveryGuide } from '../../../replication/log/log-errors.ts';
+import type { MemberProblem } from '../../../replication/log/problems.ts';
+import { every } from '../../../replication/state/every.ts';
+import type { RunningApp } from '../../../services/app/app.ts';
+import { GROUP as APP } from '../../../services/app/embedded/state.ts';
+import { openApp } from '../../../services/app/node/open.ts';
+import type { StoreMember } from '../../../services/coordination/embedded/replica.ts';
+import { openStore } from '../../../services/coordination/node/member.ts';
+import { GROUP as JOBS, type MemberJobs } from '../../../services/jobs/embedded/replica.ts';
+import { openJobs } from '../../../services/jobs/node/member.ts';
+import { GROUP as STREAMS, type MemberStreams } from '../../../services/stream/embedded/replica.ts';
+import { openStreams } from '../../../services/stream/node/member.ts';
+import { openInspection, type OpenInspection, type OpenInspectionOptions } from '../../inspect/node/open.ts';
+import { capacityMetrics } from '../../metrics/collectors/capacity.ts';
+import { jobMetrics } from '../../metrics/collectors/jobs.ts';
+import { raftMetrics, sessionMetrics, storeMetrics } from '../../metrics/collectors/raft.ts';
+import { streamMetrics } from '../../metrics/collectors/streams.ts';
+import { Metrics } from '../../metrics/metrics.ts';
+import { readJournalKeys } from '../journal-keys.ts';
+import { shutdownSignal, type Streams } from '../shell.ts';
+import { escapeControls } from '../terminal.ts';
+import type { StartCommand } from './cluster-arguments.ts';
+import { resolveConnection } from './connect.ts';
+import { serveEtcd } from './etcd.ts';
 
 /** Prints an event as JSON or as text. */
 type PrintEvent = (data: object, text: string) => void;

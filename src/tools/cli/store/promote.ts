@@ -1,13 +1,13 @@
 /** Implements `quorate cluster promote`, for clusters that use Raft, Zab or primary-backup replication. */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { systemClock } from '../../../base/core/system.js';
-import { retryTemporary, withTimeout } from '../../../base/waiting/index.js';
-import type { ClusterCalls } from '../../../replication/state/cluster/calls.js';
-import type { ClusterRequest } from '../../../replication/state/cluster/service.js';
-import type { MemberStatus } from '../../../replication/state/cluster/status.js';
-import { openClientTransport } from '../../../replication/state/node/connect.js';
-import { openStateRequests } from '../../../replication/state/service.js';
-import type { ConnectStoreOptions } from '../../../services/coordination/node/member.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { retryTemporary, withTimeout } from '../../../base/waiting/index.ts';
+import type { ClusterCalls } from '../../../replication/state/cluster/calls.ts';
+import type { ClusterRequest } from '../../../replication/state/cluster/service.ts';
+import type { MemberStatus } from '../../../replication/state/cluster/status.ts';
+import { openClientTransport } from '../../../replication/state/node/connect.ts';
+import { openStateRequests } from '../../../replication/state/service.ts';
+import type { ConnectStoreOptions } from '../../../services/coordination/node/member.ts';
 
 type GroupConnection = ConnectStoreOptions & { readonly group: string };
 

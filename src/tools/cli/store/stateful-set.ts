@@ -1,7 +1,7 @@
-import { findPod, MAX_INITIAL_MEMBERS } from '../../../replication/state/node/stateful-set.js';
-import { parseNumberOption, quoteArg, usageError } from '../shell.js';
-import { readAppUrl, resolveClusterName, parseSecretFile, type StoreValues } from './choice.js';
-import type { StartCommand } from './cluster-arguments.js';
+import { findPod, MAX_INITIAL_MEMBERS } from '../../../replication/state/node/stateful-set.ts';
+import { parseNumberOption, quoteArg, usageError } from '../shell.ts';
+import { readAppUrl, resolveClusterName, parseSecretFile, type StoreValues } from './choice.ts';
+import type { StartCommand } from './cluster-arguments.ts';
 
 /** The options of `cluster start` for a pod of a Kubernetes StatefulSet. */
 export const POD_OPTIONS = { 'stateful-set': { type: 'string' }, founders: { type: 'string' } } as const;

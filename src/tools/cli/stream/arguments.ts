@@ -1,10 +1,10 @@
 /** Parses the command line of `quorate stream`. */
-import { MAX_PARTITIONS, MAX_RECORDS } from '../../../services/stream/engine.js';
-import type { From } from '../../../services/stream/log.js';
-import { parseFrom } from '../../inspect/stream-position.js';
-import { ENGINE_OPTIONS, resolveEngineLocation, type EngineLocation } from '../engines.js';
-import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
-import { parseVerb, type Grammar } from '../verbs.js';
+import { MAX_PARTITIONS, MAX_RECORDS } from '../../../services/stream/engine.ts';
+import type { From } from '../../../services/stream/log.ts';
+import { parseFrom } from '../../inspect/stream-position.ts';
+import { ENGINE_OPTIONS, resolveEngineLocation, type EngineLocation } from '../engines.ts';
+import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.ts';
+import { parseVerb, type Grammar } from '../verbs.ts';
 
 export const STREAM_OPTIONS = {
   ...ENGINE_OPTIONS,

@@ -1,13 +1,13 @@
-import { borrowConnections } from '../../../io/sql/table-access.js';
-import { connectNatsStreams } from '../../../services/stream/nats/connect.js';
-import { connectStreams } from '../../../services/stream/node/member.js';
-import { connectRedisStreams } from '../../../services/stream/redis/connect.js';
-import { SqlStreams } from '../../../services/stream/sql/sql-streams.js';
-import type { Streams } from '../../../services/stream/streams.js';
-import { openMemberPart, openServerPart } from '../app.js';
-import type { EngineOpeners } from '../engines.js';
-import { usageError } from '../shell.js';
-import { definedOnly, natsOptions, parseEngineUrl } from '../store/connect.js';
+import { borrowConnections } from '../../../io/sql/table-access.ts';
+import { connectNatsStreams } from '../../../services/stream/nats/connect.ts';
+import { connectStreams } from '../../../services/stream/node/member.ts';
+import { connectRedisStreams } from '../../../services/stream/redis/connect.ts';
+import { SqlStreams } from '../../../services/stream/sql/sql-streams.ts';
+import type { Streams } from '../../../services/stream/streams.ts';
+import { openMemberPart, openServerPart } from '../app.ts';
+import type { EngineOpeners } from '../engines.ts';
+import { usageError } from '../shell.ts';
+import { definedOnly, natsOptions, parseEngineUrl } from '../store/connect.ts';
 
 /** How the `quorate stream` command connects to each kind of engine. */
 export const STREAM_ENGINES: EngineOpeners<Streams> = {

@@ -1,19 +1,19 @@
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { systemClock } from '../../../base/core/system.js';
-import { retryTemporary, withTimeout } from '../../../base/waiting/index.js';
-import { BACK_OFF } from '../../../services/engine-client/link.js';
-import { countBetween } from '../../../services/stream/count.js';
-import type { From } from '../../../services/stream/log.js';
-import { countStreams, requireGroup, requireStream, type StreamCounts } from '../../../services/stream/operate.js';
-import { replayDeadLetters, retryStuckRecord, skipStuckRecord } from '../../../services/stream/repair.js';
-import type { Streams } from '../../../services/stream/streams.js';
-import { withEngine } from '../engines.js';
-import { helpText } from '../help.js';
-import { createPrinter, shutdownSignal, type Streams as Shell, type PrintResult } from '../shell.js';
-import { escapeControls } from '../terminal.js';
-import type { GroupAction, StreamCommand, TailAction } from './arguments.js';
-import { STREAM_ENGINES } from './connect.js';
-import { tail } from './tail.js';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { retryTemporary, withTimeout } from '../../../base/waiting/index.ts';
+import { BACK_OFF } from '../../../services/engine-client/link.ts';
+import { countBetween } from '../../../services/stream/count.ts';
+import type { From } from '../../../services/stream/log.ts';
+import { countStreams, requireGroup, requireStream, type StreamCounts } from '../../../services/stream/operate.ts';
+import { replayDeadLetters, retryStuckRecord, skipStuckRecord } from '../../../services/stream/repair.ts';
+import type { Streams } from '../../../services/stream/streams.ts';
+import { withEngine } from '../engines.ts';
+import { helpText } from '../help.ts';
+import { createPrinter, shutdownSignal, type Streams as Shell, type PrintResult } from '../shell.ts';
+import { escapeControls } from '../terminal.ts';
+import type { GroupAction, StreamCommand, TailAction } from './arguments.ts';
+import { STREAM_ENGINES } from './connect.ts';
+import { tail } from './tail.ts';
 import {
   boundsText,
   deadText,
@@ -23,7 +23,7 @@ import {
   problemsText,
   recordText,
   streamsText,
-} from './text.js';
+} from './text.ts';
 
 /** The timeout for collecting stream counts, in milliseconds. It allows for thousands of groups. */
 const COUNT_TIMEOUT_MS = 60_000;

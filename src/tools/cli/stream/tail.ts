@@ -1,8 +1,8 @@
-import { checkNumber } from '../../../base/core/options.js';
-import { toPosition, type Position } from '../../../services/stream/position.js';
-import type { StreamRecord } from '../../../services/stream/record.js';
-import type { Stream, StreamStatus } from '../../../services/stream/stream.js';
-import type { TailAction } from './arguments.js';
+import { checkNumber } from '../../../base/core/options.ts';
+import { toPosition, type Position } from '../../../services/stream/position.ts';
+import type { StreamRecord } from '../../../services/stream/record.ts';
+import type { Stream, StreamStatus } from '../../../services/stream/stream.ts';
+import type { TailAction } from './arguments.ts';
 
 /**
  * Yields the records that `quorate stream tail` prints, in batches. If `from` is a number, starts with that many of the

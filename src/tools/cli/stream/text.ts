@@ -1,9 +1,9 @@
-import type { DeadLetter } from '../../../services/stream/groups/dead-letters.js';
-import type { GroupStatus } from '../../../services/stream/groups/group.js';
-import { isTrimmed, lacksConsumer, type StreamCounts } from '../../../services/stream/operate.js';
-import type { StreamRecord } from '../../../services/stream/record.js';
-import { escapeControls } from '../terminal.js';
-import { truncateCell, table, timeText } from '../text.js';
+import type { DeadLetter } from '../../../services/stream/groups/dead-letters.ts';
+import type { GroupStatus } from '../../../services/stream/groups/group.ts';
+import { isTrimmed, lacksConsumer, type StreamCounts } from '../../../services/stream/operate.ts';
+import type { StreamRecord } from '../../../services/stream/record.ts';
+import { escapeControls } from '../terminal.ts';
+import { truncateCell, table, timeText } from '../text.ts';
 
 const textOf = (value: string | number | null): string => String(value ?? '');
 

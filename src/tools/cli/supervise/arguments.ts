@@ -1,5 +1,5 @@
-import type { VersionSource } from '../../supervisor/agent/source.js';
-import { parseOptions, quoteArg, usageError } from '../shell.js';
+import type { VersionSource } from '../../supervisor/agent/source.ts';
+import { parseOptions, quoteArg, usageError } from '../shell.ts';
 
 /** The options of `quorate supervise` and `quorate deploy`. */
 export const SUPERVISE_OPTIONS = {

@@ -1,14 +1,14 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { parseJson } from '../../../base/config/node/json.js';
-import { LineError } from '../../../base/config/node/lines.js';
-import { readTextFile } from '../../../base/config/node/text-file.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { tryParseJson } from '../../../base/core/json.js';
-import { suggestName, pickOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
+import { parseJson } from '../../../base/config/node/json.ts';
+import { LineError } from '../../../base/config/node/lines.ts';
+import { readTextFile } from '../../../base/config/node/text-file.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { tryParseJson } from '../../../base/core/json.ts';
+import { suggestName, pickOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import {
   AGENT_KEYS,
   invalidSecret,
@@ -16,12 +16,12 @@ import {
   checkProgramEntries,
   type AgentOptions,
   type ProgramOptions,
-} from '../../supervisor/agent/options.js';
-import { WAITS_KEYS } from '../../supervisor/restarts/restart-backoff.js';
-import { GIVE_UP_KEYS } from '../../supervisor/restarts/intensity.js';
-import { ROLLOUT_KEYS } from '../../supervisor/rollout/rollout.js';
-import { checkFleet, type FleetChoice } from './fleet.js';
-import { commandGate } from './gate.js';
+} from '../../supervisor/agent/options.ts';
+import { WAITS_KEYS } from '../../supervisor/restarts/restart-backoff.ts';
+import { GIVE_UP_KEYS } from '../../supervisor/restarts/intensity.ts';
+import { ROLLOUT_KEYS } from '../../supervisor/rollout/rollout.ts';
+import { checkFleet, type FleetChoice } from './fleet.ts';
+import { commandGate } from './gate.ts';
 
 /**
  * The configuration file of `quorate supervise`: the options of `openAgent`, a `gate` command that checks each new

@@ -1,13 +1,13 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptions, checkRecord } from '../../../base/core/options.js';
-import { connectStore } from '../../../services/coordination/node/member.js';
-import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { invalidSecret, checkRedacted, type AgentOptions } from '../../supervisor/agent/options.js';
-import { Fleet } from '../../supervisor/fleet/fleet.js';
-import type { FleetStatus } from '../../supervisor/fleet/view.js';
-import { resolveConnection, connectTo } from '../store/connect.js';
-import { escapeControls } from '../terminal.js';
-import { table } from '../text.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptions, checkRecord } from '../../../base/core/options.ts';
+import { connectStore } from '../../../services/coordination/node/member.ts';
+import type { CoordinationStore } from '../../../services/coordination/store.ts';
+import { invalidSecret, checkRedacted, type AgentOptions } from '../../supervisor/agent/options.ts';
+import { Fleet } from '../../supervisor/fleet/fleet.ts';
+import type { FleetStatus } from '../../supervisor/fleet/view.ts';
+import { resolveConnection, connectTo } from '../store/connect.ts';
+import { escapeControls } from '../terminal.ts';
+import { table } from '../text.ts';
 
 /**
  * The `fleet` section of an agent's configuration. A fleet is a set of machines whose supervisor agents share a

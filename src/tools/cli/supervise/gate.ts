@@ -4,12 +4,12 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkList } from '../../../base/core/options.js';
-import { checkRedacted } from '../../supervisor/agent/options.js';
-import type { Gate } from '../../supervisor/rollout/upgrades.js';
-import { createExitHook } from '../../supervisor/run/exit-hook.js';
-import { findProgram } from '../../supervisor/run/launch.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkList } from '../../../base/core/options.ts';
+import { checkRedacted } from '../../supervisor/agent/options.ts';
+import type { Gate } from '../../supervisor/rollout/upgrades.ts';
+import { createExitHook } from '../../supervisor/run/exit-hook.ts';
+import { findProgram } from '../../supervisor/run/launch.ts';
 
 /** The exit code for an unknown verdict: `EX_TEMPFAIL`. */
 const UNKNOWN_CODE = 75;

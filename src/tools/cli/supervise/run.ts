@@ -3,26 +3,26 @@
  * which upgrades the programs of one agent or of a fleet of agents.
  */
 import { execFile } from 'node:child_process';
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { warn as warnOnce } from '../../../base/core/report.js';
-import { systemClock } from '../../../base/core/system.js';
-import { sleep, sleepInBackground } from '../../../base/waiting/index.js';
-import { AgentClient, type FoundStatus } from '../../supervisor/agent/agent-client.js';
-import { openAgent, type Agent } from '../../supervisor/agent/agent.js';
-import { changeText } from '../../supervisor/agent/events.js';
-import type { VersionSource } from '../../supervisor/agent/source.js';
-import type { ProgramStatus } from '../../supervisor/agent/status.js';
-import type { FleetPlan } from '../../supervisor/fleet/view.js';
-import { isInProgress, type RolloutStatus } from '../../supervisor/rollout/upgrades.js';
-import { helpText } from '../help.js';
-import type { Streams } from '../shell.js';
-import { escapeControls } from '../terminal.js';
-import { table } from '../text.js';
-import type { SuperviseCommand } from './arguments.js';
-import { readConfig, readJsonFile, type Configuration } from './config.js';
-import { fleetText, openFleet } from './fleet.js';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { warn as warnOnce } from '../../../base/core/report.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { sleep, sleepInBackground } from '../../../base/waiting/index.ts';
+import { AgentClient, type FoundStatus } from '../../supervisor/agent/agent-client.ts';
+import { openAgent, type Agent } from '../../supervisor/agent/agent.ts';
+import { changeText } from '../../supervisor/agent/events.ts';
+import type { VersionSource } from '../../supervisor/agent/source.ts';
+import type { ProgramStatus } from '../../supervisor/agent/status.ts';
+import type { FleetPlan } from '../../supervisor/fleet/view.ts';
+import { isInProgress, type RolloutStatus } from '../../supervisor/rollout/upgrades.ts';
+import { helpText } from '../help.ts';
+import type { Streams } from '../shell.ts';
+import { escapeControls } from '../terminal.ts';
+import { table } from '../text.ts';
+import type { SuperviseCommand } from './arguments.ts';
+import { readConfig, readJsonFile, type Configuration } from './config.ts';
+import { fleetText, openFleet } from './fleet.ts';
 
 /** How often to poll an upgrade's status, in milliseconds. */
 const POLL_MS = 200;

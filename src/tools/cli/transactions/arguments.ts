@@ -1,8 +1,8 @@
 /**
  * Parses the command line of `quorate transactions`. In a parsed command, `at` is the store or the nodes to connect to.
  */
-import type { CommitDecision } from '../../../services/transaction/commit/participant.js';
-import { parseOptions, quoteArg, usageError } from '../shell.js';
+import type { CommitDecision } from '../../../services/transaction/commit/participant.ts';
+import { parseOptions, quoteArg, usageError } from '../shell.ts';
 import {
   readAppUrl,
   resolveClusterName,
@@ -11,7 +11,7 @@ import {
   type AppUrl,
   parseSecretFile,
   type SecretFile,
-} from '../store/choice.js';
+} from '../store/choice.ts';
 
 export const TRANSACTION_OPTIONS = {
   database: { type: 'string' },

@@ -1,13 +1,13 @@
 /** Opens a database for a CLI command, without creating the database or any tables. */
-import { QuorateError } from '../../../base/core/errors.js';
-import { withTimeout } from '../../../base/waiting/index.js';
-import { hasTable } from '../../../io/sql/create.js';
-import type { Database } from '../../../io/sql/database.js';
-import { locate } from '../../../io/sql/locate.js';
-import type { Query } from '../../../io/sql/query.js';
-import { warnOfSecurity } from '../../../io/sql/url-security.js';
-import { openPool, type OpenedDatabase, type PoolSettings } from '../../../services/app/node/databases.js';
-import { usageError } from '../shell.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { withTimeout } from '../../../base/waiting/index.ts';
+import { hasTable } from '../../../io/sql/create.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import { locate } from '../../../io/sql/locate.ts';
+import type { Query } from '../../../io/sql/query.ts';
+import { warnOfSecurity } from '../../../io/sql/url-security.ts';
+import { openPool, type OpenedDatabase, type PoolSettings } from '../../../services/app/node/databases.ts';
+import { usageError } from '../shell.ts';
 
 /** The timeout of a command: long enough for several elections, and short enough for interactive use. */
 export const COMMAND_TIMEOUT = { timeoutMs: 10_000 };

@@ -3,14 +3,14 @@
  * transactions, or commits or aborts an in-doubt transaction by hand (the `end` command).
  */
 import { hostname, userInfo } from 'node:os';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { openTcpTransport } from '../../../io/transport/tcp.js';
-import { CommitOperator, MAX_SHOWN, type CommitNodeReport } from '../../../services/transaction/commit/operator.js';
-import { loadSecret } from '../store/connect.js';
-import { table } from '../text.js';
-import type { NodeCommand } from './arguments.js';
-import { oneLine } from './text.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { openTcpTransport } from '../../../io/transport/tcp.ts';
+import { CommitOperator, MAX_SHOWN, type CommitNodeReport } from '../../../services/transaction/commit/operator.ts';
+import { loadSecret } from '../store/connect.ts';
+import { table } from '../text.ts';
+import type { NodeCommand } from './arguments.ts';
+import { oneLine } from './text.ts';
 
 /** The result of querying the nodes. */
 interface Reports {

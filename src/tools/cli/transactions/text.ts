@@ -3,10 +3,10 @@ import type {
   TransactionHistory,
   TransactionRecord,
   TransactionState,
-} from '../../../services/transaction/store/store.js';
-import { escapeControls } from '../terminal.js';
-import { table } from '../text.js';
-import type { ChangeCommand } from './arguments.js';
+} from '../../../services/transaction/store/store.ts';
+import { escapeControls } from '../terminal.ts';
+import { table } from '../text.ts';
+import type { ChangeCommand } from './arguments.ts';
 
 /** Formats open transactions and their counts by name. */
 export function listText(

@@ -1,8 +1,8 @@
 /** Status page support for load balancers: shows their servers, and provides the operator commands that change them. */
-import type { Balancer } from '../../../traffic/balancer/balancer.js';
-import type { ServerStatus } from '../../../traffic/http/server.js';
-import type { Part, PartArgument } from '../part.js';
-import { hasMethods, type Kind } from './kind.js';
+import type { Balancer } from '../../../traffic/balancer/balancer.ts';
+import type { ServerStatus } from '../../../traffic/http/server.ts';
+import type { Part, PartArgument } from '../part.ts';
+import { hasMethods, type Kind } from './kind.ts';
 
 /** The weights of servers, as operators see and change them. */
 interface ServerWeight {

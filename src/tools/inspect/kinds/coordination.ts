@@ -2,11 +2,11 @@
  * Status page support for locks, elections and service discovery, which it reads from their keys in a coordination
  * store.
  */
-import { groupBy } from '../../../base/collections/grouped.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import type { Entry } from '../../../services/coordination/entry.js';
-import type { CoordinationStore } from '../../../services/coordination/store.js';
-import type { Part } from '../part.js';
+import { groupBy } from '../../../base/collections/grouped.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import type { Entry } from '../../../services/coordination/entry.ts';
+import type { CoordinationStore } from '../../../services/coordination/store.ts';
+import type { Part } from '../part.ts';
 
 /** How many entries of each kind are read. */
 const MAX_ENTRIES = 1000;

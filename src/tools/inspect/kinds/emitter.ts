@@ -1,8 +1,8 @@
 /**
  * Turns the events of a node, such as a Raft or gossip node, into entries of the status page's event log (`PartEvent`).
  */
-import { reasonOf } from '../../../base/core/reason.js';
-import type { Part, PartEvent } from '../part.js';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { Part, PartEvent } from '../part.ts';
 
 /** The event emitter methods that the inspection needs from a node. */
 export interface InspectedEmitter {

@@ -2,10 +2,10 @@
  * Reads and caches the counts of a job, stream or transaction engine for the status page, so that viewing the page
  * cannot overload a slow engine. Also derives a verdict from the counts: a health level and a short summary.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { waitAtMost, withTimeout } from '../../../base/waiting/index.js';
-import type { Verdict } from '../part.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { waitAtMost, withTimeout } from '../../../base/waiting/index.ts';
+import type { Verdict } from '../part.ts';
 
 /**
  * How long `status()` waits for a read. It is below the API's 500 ms status timeout. A slower read continues in the

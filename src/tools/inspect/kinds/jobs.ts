@@ -1,11 +1,11 @@
 /**
  * Status page support for job queues: their counts, problems, jobs and schedules, and the operator commands for them.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { countInBatches } from '../../../services/engine-client/operate.js';
-import type { JobState } from '../../../services/jobs/engine.js';
-import { ifSupported } from '../../../services/jobs/health.js';
-import type { Jobs } from '../../../services/jobs/jobs.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { countInBatches } from '../../../services/engine-client/operate.ts';
+import type { JobState } from '../../../services/jobs/engine.ts';
+import { ifSupported } from '../../../services/jobs/health.ts';
+import type { Jobs } from '../../../services/jobs/jobs.ts';
 import {
   changeJobs,
   explainJobs,
@@ -16,21 +16,21 @@ import {
   runRetriesNow,
   describeTiming,
   type JobChange,
-} from '../../../services/jobs/operate.js';
+} from '../../../services/jobs/operate.ts';
 import {
   examineQueues,
   problemsOf,
   type QueueCounts,
   type QueueProblem,
   type QueueReport,
-} from '../../../services/jobs/problems.js';
-import type { Queue } from '../../../services/jobs/queue.js';
-import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
-import type { JobInfo } from '../../../services/jobs/values.js';
-import type { CommandArguments, Part, PartArgument, PartCommand } from '../part.js';
-import { toJobRow } from '../views/jobs.js';
-import { hasMethods } from './kind.js';
-import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.js';
+} from '../../../services/jobs/problems.ts';
+import type { Queue } from '../../../services/jobs/queue.ts';
+import type { ScheduleInfo } from '../../../services/jobs/schedules/record.ts';
+import type { JobInfo } from '../../../services/jobs/values.ts';
+import type { CommandArguments, Part, PartArgument, PartCommand } from '../part.ts';
+import { toJobRow } from '../views/jobs.ts';
+import { hasMethods } from './kind.ts';
+import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.ts';
 
 /** The maximum number of queues shown, and of jobs per state across all queues. */
 const MAX_SHOWN = 50;

@@ -2,10 +2,10 @@
  * The interface through which the status page supports each kind of component ("part"), such as a replicated log or a
  * consumer.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import type { Part } from '../part.js';
-import type { Json } from '../to-json.js';
-import type { Views } from '../views/view.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Part } from '../part.ts';
+import type { Json } from '../to-json.ts';
+import type { Views } from '../views/view.ts';
 
 /** The checks, commands and events that a {@link Kind} adds to a part. */
 export interface PartExtensions extends Partial<Omit<Part, 'kind'>> {

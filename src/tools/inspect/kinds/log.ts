@@ -1,15 +1,15 @@
 /** Status page support for a node of a replicated log: its health checks, events and operator commands. */
-import { QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Transport } from '../../../base/core/transport.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { MembershipChange, ReplicatedLog, ReplicatedLogStatus } from '../../../replication/log/replicated-log.js';
-import type { MembershipManager } from '../../../replication/log/membership-manager.js';
-import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
-import { AbsenceTracker } from '../absence-tracker.js';
-import type { CommandArguments, PartArgument, PartChecks, PartCommand } from '../part.js';
-import { toJson } from '../to-json.js';
-import { VERSION } from '../../../base/core/version.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Transport } from '../../../base/core/transport.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { MembershipChange, ReplicatedLog, ReplicatedLogStatus } from '../../../replication/log/replicated-log.ts';
+import type { MembershipManager } from '../../../replication/log/membership-manager.ts';
+import type { StoreMember } from '../../../services/coordination/embedded/replica.ts';
+import { AbsenceTracker } from '../absence-tracker.ts';
+import type { CommandArguments, PartArgument, PartChecks, PartCommand } from '../part.ts';
+import { toJson } from '../to-json.ts';
+import { VERSION } from '../../../base/core/version.ts';
 import {
   createEventSource,
   createFailureSource,
@@ -17,8 +17,8 @@ import {
   type InspectedEmitter,
   type PartEventSource,
   type EventFormatters,
-} from './emitter.js';
-import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
+} from './emitter.ts';
+import { hasMethods, liveUnlessFailed, type Kind } from './kind.ts';
 
 /** A node of a replicated log. All nodes except `MultiPaxosNode` can also transfer leadership. */
 interface LogNode extends Omit<ReplicatedLog, 'read'> {

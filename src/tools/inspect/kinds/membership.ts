@@ -1,14 +1,14 @@
-import type { Membership } from '../../../replication/membership/membership.js';
-import type { Member } from '../../../replication/membership/member.js';
-import type { PartEvent } from '../part.js';
+import type { Membership } from '../../../replication/membership/membership.ts';
+import type { Member } from '../../../replication/membership/member.ts';
+import type { PartEvent } from '../part.ts';
 import {
   createEventSource,
   createFailureSource,
   mergeEventSources,
   type InspectedEmitter,
   type EventFormatters,
-} from './emitter.js';
-import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
+} from './emitter.ts';
+import { hasMethods, liveUnlessFailed, type Kind } from './kind.ts';
 
 /** The maximum number of members shown. A group may have thousands, which is too many to read. */
 const MAX_SHOWN = 500;

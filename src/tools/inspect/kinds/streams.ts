@@ -1,12 +1,12 @@
 /**
  * Status page support for streams, consumer groups, consumers and shards: their status, warnings and operator commands.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { Shards } from '../../../services/shards/shards.js';
-import type { Consumer } from '../../../services/stream/groups/consumer.js';
-import type { DeadLetter } from '../../../services/stream/groups/dead-letters.js';
-import type { Group, GroupStatus } from '../../../services/stream/groups/group.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { Shards } from '../../../services/shards/shards.ts';
+import type { Consumer } from '../../../services/stream/groups/consumer.ts';
+import type { DeadLetter } from '../../../services/stream/groups/dead-letters.ts';
+import type { Group, GroupStatus } from '../../../services/stream/groups/group.ts';
 import {
   countStreams,
   isTrimmed,
@@ -14,14 +14,14 @@ import {
   requireGroup,
   requireStream,
   type StreamCounts,
-} from '../../../services/stream/operate.js';
-import { replayDeadLetters, retryStuckRecord, skipStuckRecord } from '../../../services/stream/repair.js';
-import type { Stream } from '../../../services/stream/stream.js';
-import type { Streams } from '../../../services/stream/streams.js';
-import type { Part, PartArgument, PartCommand, Verdict } from '../part.js';
-import { parseFrom } from '../stream-position.js';
-import { hasMethods, type Kind } from './kind.js';
-import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.js';
+} from '../../../services/stream/operate.ts';
+import { replayDeadLetters, retryStuckRecord, skipStuckRecord } from '../../../services/stream/repair.ts';
+import type { Stream } from '../../../services/stream/stream.ts';
+import type { Streams } from '../../../services/stream/streams.ts';
+import type { Part, PartArgument, PartCommand, Verdict } from '../part.ts';
+import { parseFrom } from '../stream-position.ts';
+import { hasMethods, type Kind } from './kind.ts';
+import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.ts';
 
 /** The maximum number of streams, of groups and of dead letters shown in total. */
 const MAX_SHOWN = 50;

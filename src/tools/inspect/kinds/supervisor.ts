@@ -1,5 +1,5 @@
-import type { Verdict } from '../part.js';
-import { hasMethods, type Kind } from './kind.js';
+import type { Verdict } from '../part.ts';
+import { hasMethods, type Kind } from './kind.ts';
 
 /** The status fields that the inspection reads from an agent or a fleet of `quorate/supervisor`. */
 interface SupervisorStatus {

@@ -1,13 +1,13 @@
 /** Status page support for saga coordinators and two-phase commit nodes. */
-import type { Clock } from '../../../base/core/clock.js';
-import type { CommitNode } from '../../../services/transaction/commit/node.js';
-import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.js';
-import { listStuckFirst, operatorStores } from '../../../services/transaction/coordinator/operator.js';
-import type { TransactionCount } from '../../../services/transaction/store/store.js';
-import type { Part, PartArgument } from '../part.js';
-import { toTransactionRow, transactionViews, type TransactionRow } from '../views/transactions.js';
-import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
-import { formatWarning, EngineReader, type EngineView } from './engine-reader.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { CommitNode } from '../../../services/transaction/commit/node.ts';
+import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.ts';
+import { listStuckFirst, operatorStores } from '../../../services/transaction/coordinator/operator.ts';
+import type { TransactionCount } from '../../../services/transaction/store/store.ts';
+import type { Part, PartArgument } from '../part.ts';
+import { toTransactionRow, transactionViews, type TransactionRow } from '../views/transactions.ts';
+import { hasMethods, liveUnlessFailed, type Kind } from './kind.ts';
+import { formatWarning, EngineReader, type EngineView } from './engine-reader.ts';
 
 /** How many stuck transactions are shown, and how many of the oldest. */
 const MAX_SHOWN = 20;

@@ -1,6 +1,6 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
-import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
-import type { Inspection } from '../inspect.js';
+import { fetchListener } from '../../../traffic/http/node/fetch-listener.ts';
+import type { Inspection } from '../inspect.ts';
 
 /** A request with the fields that Express and similar frameworks add. */
 interface MountedRequest extends IncomingMessage {

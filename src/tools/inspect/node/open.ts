@@ -1,17 +1,17 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { formatAddress, isLoopback } from '../../../base/core/address.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { Lifetime } from '../../../base/waiting/lifetime.js';
-import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
-import { expandApps, type Inspected } from '../app.js';
-import { inspectParts } from '../inspect.js';
-import { INSPECT_KEYS, type InspectOptions } from '../options.js';
-import type { Parts, PartsOrEngines } from '../parts.js';
-import { disksPart, processPart } from './parts.js';
+import { formatAddress, isLoopback } from '../../../base/core/address.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { Lifetime } from '../../../base/waiting/lifetime.ts';
+import { fetchListener } from '../../../traffic/http/node/fetch-listener.ts';
+import { expandApps, type Inspected } from '../app.ts';
+import { inspectParts } from '../inspect.ts';
+import { INSPECT_KEYS, type InspectOptions } from '../options.ts';
+import type { Parts, PartsOrEngines } from '../parts.ts';
+import { disksPart, processPart } from './parts.ts';
 
 /** Options of {@link openInspection}. */
 export interface OpenInspectionOptions extends Omit<InspectOptions, 'path'> {

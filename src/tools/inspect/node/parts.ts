@@ -1,9 +1,9 @@
 /** The two built-in sections ("parts") of the status page on Node.js: the process and its disks. */
 import { statfs } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
-import { blockSizeOf } from '../../../io/storage/file/block-size.js';
-import { memberOf, type Parts, type PartsOrEngines } from '../parts.js';
-import type { Part } from '../part.js';
+import { blockSizeOf } from '../../../io/storage/file/block-size.ts';
+import { memberOf, type Parts, type PartsOrEngines } from '../parts.ts';
+import type { Part } from '../part.ts';
 
 /** Shows this process: its Node.js version, uptime and resource use. */
 export function processPart(): Part {

@@ -6,8 +6,8 @@ import { element } from './dom.js';
 import { commandMenuButton } from './steer.js';
 import { bytes, duration, formatDateTime, round } from './words.js';
 
-/** @typedef {import('../cluster.js').ClusterView} ClusterView */
-/** @typedef {import('../cluster.js').MemberView} MemberView */
+/** @typedef {import('../cluster.ts').ClusterView} ClusterView */
+/** @typedef {import('../cluster.ts').MemberView} MemberView */
 
 const roles = { leader: 'leads', follower: 'follows', learner: 'learns' };
 const states = { behind: 'Catching up', away: 'Away' };
@@ -68,7 +68,7 @@ export function renderStore({ store }) {
  */
 export function renderQuotas({ part, members, leader, store }) {
   const parts = /** @type {Record<string, any>} */ (members.find(({ id }) => id === leader)?.parts ?? {});
-  /** @type {readonly import('../../../replication/state/capacity.js').Capacity[]} */
+  /** @type {readonly import('../../../replication/state/capacity.ts').Capacity[]} */
   const capacity = parts[part]?.status?.capacity ?? [];
   const shownElsewhere = ['heap', 'disk', store && 'store'];
   return capacity

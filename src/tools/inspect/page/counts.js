@@ -15,7 +15,7 @@ const DEAD_SAMPLES = 2;
 /**
  * Renders an engine's counts, or the reason why there are none.
  *
- * @param {import('../kinds/engine-reader.js').EngineView} status
+ * @param {import('../kinds/engine-reader.ts').EngineView} status
  * @param {string} noun - such as `queues`
  * @param {number} count - how many of them there are
  * @param {readonly (Child | readonly Child[])[]} content

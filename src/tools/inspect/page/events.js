@@ -1,9 +1,9 @@
 /**
  * Merges the events of all cluster members into one list for the status page.
  *
- * @typedef {import('../events.js').InspectedEvent} InspectedEvent
+ * @typedef {import('../events.ts').InspectedEvent} InspectedEvent
  */
-/** @typedef {import('../events.js').MemberEvent} MemberEvent */
+/** @typedef {import('../events.ts').MemberEvent} MemberEvent */
 
 /** The maximum number of events that the page keeps. */
 export const MAX_EVENTS = 100;

@@ -13,9 +13,9 @@ import {
 import { link, renderFacts, renderPage, renderStateFilter, renderText, renderTitle } from './details.js';
 import { capitalize, duration, round } from './words.js';
 
-/** @typedef {import('../kinds/jobs.js').QueueView} QueueView */
+/** @typedef {import('../kinds/jobs.ts').QueueView} QueueView */
 /** @typedef {import('./counts.js').ButtonFactory} ButtonFactory */
-/** @typedef {import('../views/jobs.js').JobRow} JobRow */
+/** @typedef {import('../views/jobs.ts').JobRow} JobRow */
 /** @typedef {import('./details.js').ViewContext} ViewContext */
 
 const STATES = /** @type {const} */ (['waiting', 'delayed', 'running', 'done', 'dead']);
@@ -27,7 +27,7 @@ const VISIBLE_SCHEDULES = 5;
  * Renders the queues of a `Jobs`, with their schedules and unfinished jobs.
  *
  * @param {string} name
- * @param {{ status: import('../kinds/jobs.js').JobsView, commands?: object }} part
+ * @param {{ status: import('../kinds/jobs.ts').JobsView, commands?: object }} part
  */
 export function renderJobs(name, { status, commands }) {
   const { queues, moreQueues } = status;
@@ -47,7 +47,7 @@ export function renderJobs(name, { status, commands }) {
 /**
  * Renders the problems and the dead jobs of all queues.
  *
- * @param {import('../kinds/jobs.js').JobsView} status
+ * @param {import('../kinds/jobs.ts').JobsView} status
  * @param {ViewContext} context
  */
 export function renderJobProblems({ queues }, context) {
@@ -77,7 +77,7 @@ function runRetriesButton(queue, button) {
 }
 
 /**
- * @param {import('../views/jobs.js').JobMatch} match
+ * @param {import('../views/jobs.ts').JobMatch} match
  * @param {ButtonFactory} button
  * @returns {import('./details.js').Finding}
  */
@@ -253,7 +253,7 @@ export function renderJobPage({ jobs, next }, { route, button }) {
 /**
  * Renders one job.
  *
- * @param {import('../views/jobs.js').JobDetails} job
+ * @param {import('../views/jobs.ts').JobDetails} job
  * @param {ViewContext} context
  */
 export function renderJob(job, { route: { part, queue }, button }) {

@@ -13,8 +13,8 @@ import { headingOf, knownKindOf, renderStatus } from './values.js';
 import { invalidateView, loadView, searchTerm, viewName } from './views.js';
 import { formatDateTime, formatTime } from './words.js';
 
-/** @typedef {import('../cluster.js').ClusterView} ClusterView */
-/** @typedef {import('../events.js').InspectedEvent} InspectedEvent */
+/** @typedef {import('../cluster.ts').ClusterView} ClusterView */
+/** @typedef {import('../events.ts').InspectedEvent} InspectedEvent */
 /** @typedef {{ member: string | null, parts: Record<string, any> }} Status */
 
 /** The poll interval for the figures. Events arrive separately, over a stream. */
@@ -108,7 +108,7 @@ function renderOverview(status, clusters) {
  * problems.
  *
  * @param {{ clusters: readonly ClusterView[], status: Status }} seen
- * @returns {import('../part.js').Verdict[]}
+ * @returns {import('../part.ts').Verdict[]}
  */
 function verdictsOf({ clusters, status }) {
   const [first, second] = clusters;

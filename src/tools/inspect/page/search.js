@@ -91,7 +91,7 @@ async function searchPart(name, part, id) {
   const describe = /** @type {(typeof describers)[string]} */ (describers[part.kind]);
   const button = buttonFactory(name, part.commands);
   try {
-    /** @type {import('../views/view.js').SearchResult} */
+    /** @type {import('../views/view.ts').SearchResult} */
     const { matches, isComplete, unsearched } = await fetchJson(
       `views/${encodeURIComponent(name)}/find${urlOf({ id, keys: 'true' })}`,
     );

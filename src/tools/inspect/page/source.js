@@ -1,7 +1,7 @@
 /**
  * The status page's client for the server API: the access token, JSON requests, commands and the event stream.
  *
- * @typedef {import('../events.js').InspectedEvent} InspectedEvent
+ * @typedef {import('../events.ts').InspectedEvent} InspectedEvent
  */
 
 /** The server rejected the page's token, or the page has none. */

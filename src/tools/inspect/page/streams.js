@@ -13,8 +13,8 @@ import {
 import { link, renderFacts, renderPage, renderText, renderTitle } from './details.js';
 import { bytes, duration, round } from './words.js';
 
-/** @typedef {import('../kinds/streams.js').StreamsView} StreamsView */
-/** @typedef {import('../kinds/streams.js').GroupView} GroupView */
+/** @typedef {import('../kinds/streams.ts').StreamsView} StreamsView */
+/** @typedef {import('../kinds/streams.ts').GroupView} GroupView */
 /** @typedef {import('./details.js').ViewContext} ViewContext */
 
 /**
@@ -88,7 +88,7 @@ function stuckButtons(names, { partition, offset, canSkip }, button) {
 }
 
 /**
- * @param {import('../views/streams.js').RecordMatch} match
+ * @param {import('../views/streams.ts').RecordMatch} match
  * @param {ViewContext['button']} button
  * @returns {import('./details.js').Finding}
  */
@@ -176,7 +176,7 @@ function renderDeadLetters({ group, stream, dead, deadLetters }, { route, button
 /**
  * Renders one group, with the records that it is stuck on.
  *
- * @param {import('../views/streams.js').GroupDetails} status
+ * @param {import('../views/streams.ts').GroupDetails} status
  * @param {ViewContext} context
  */
 export function renderGroup(status, { route, button }) {
@@ -215,7 +215,7 @@ export function renderGroup(status, { route, button }) {
 /**
  * Renders a page of a group's dead letters.
  *
- * @param {import('../views/streams.js').DeadLetterPage} page
+ * @param {import('../views/streams.ts').DeadLetterPage} page
  * @param {ViewContext} context
  */
 export function renderDeadLetterPage({ letters, next }, { route, button }) {
@@ -247,7 +247,7 @@ export function renderDeadLetterPage({ letters, next }, { route, button }) {
 /**
  * Renders one dead letter.
  *
- * @param {import('../views/streams.js').DeadLetterDetails} letter
+ * @param {import('../views/streams.ts').DeadLetterDetails} letter
  * @param {ViewContext} context
  */
 export function renderDeadLetter(

@@ -12,9 +12,9 @@ import { link, renderFacts, renderPage, renderStateFilter, renderText, renderTit
 import { element, renderId } from './dom.js';
 import { capitalize, duration, round } from './words.js';
 
-/** @typedef {import('../kinds/transactions.js').TransactionsView} TransactionsView */
-/** @typedef {import('../views/transactions.js').TransactionDetails} TransactionDetails */
-/** @typedef {import('../views/transactions.js').TransactionRow} TransactionRow */
+/** @typedef {import('../kinds/transactions.ts').TransactionsView} TransactionsView */
+/** @typedef {import('../views/transactions.ts').TransactionDetails} TransactionDetails */
+/** @typedef {import('../views/transactions.ts').TransactionRow} TransactionRow */
 /** @typedef {import('./details.js').ViewContext} ViewContext */
 
 const FILTERS = ['stuck', 'active', 'aborting', 'committed', 'aborted'];
@@ -74,7 +74,7 @@ export function renderSagaProblems({ store: { transactions, counts } }, { route,
 }
 
 /**
- * @param {import('../views/transactions.js').SagaMatch} match
+ * @param {import('../views/transactions.ts').SagaMatch} match
  * @param {ViewContext['button']} button
  * @returns {import('./details.js').Finding}
  */
@@ -153,7 +153,7 @@ function describeWait({ waits, openChildren, attempts, owner, dueInMs }, readAt)
 /**
  * Renders a page of the transactions in one state.
  *
- * @param {import('../views/transactions.js').TransactionPage} page
+ * @param {import('../views/transactions.ts').TransactionPage} page
  * @param {ViewContext} context
  */
 export function renderTransactionPage({ transactions, next }, context) {

@@ -2,11 +2,11 @@
  * Supplies the data for the status page's job views: the list of jobs in a state, one job's details, and search by id
  * or key.
  */
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { countInBatches } from '../../../services/engine-client/operate.js';
-import { checkLabel } from '../../../services/engine-client/strings.js';
-import { MAX_BATCH, type JobPage } from '../../../services/jobs/engine.js';
-import type { Jobs } from '../../../services/jobs/jobs.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { countInBatches } from '../../../services/engine-client/operate.ts';
+import { checkLabel } from '../../../services/engine-client/strings.ts';
+import { MAX_BATCH, type JobPage } from '../../../services/jobs/engine.ts';
+import type { Jobs } from '../../../services/jobs/jobs.ts';
 import {
   browseJobs,
   describeWait,
@@ -15,11 +15,11 @@ import {
   missingJob,
   requireQueue,
   type ExplainedJob,
-} from '../../../services/jobs/operate.js';
-import { infoOf } from '../../../services/jobs/values.js';
-import { truncate } from '../kinds/engine-reader.js';
-import type { QueueView } from '../kinds/jobs.js';
-import { KeySearch } from './key-search.js';
+} from '../../../services/jobs/operate.ts';
+import { infoOf } from '../../../services/jobs/values.ts';
+import { truncate } from '../kinds/engine-reader.ts';
+import type { QueueView } from '../kinds/jobs.ts';
+import { KeySearch } from './key-search.ts';
 import {
   formatJson,
   PAGE_SIZE,
@@ -29,7 +29,7 @@ import {
   type SearchResult,
   type ViewRequest,
   type Views,
-} from './view.js';
+} from './view.ts';
 
 /** A job in a list. */
 export type JobRow = NonNullable<QueueView['jobs']>[number];

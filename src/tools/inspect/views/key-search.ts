@@ -2,12 +2,12 @@
  * Finds the jobs of a key in all queues. Engines index only unstarted jobs by key, so the other jobs need a scan, which
  * is bounded. The result says what the scans left out.
  */
-import { countInBatches } from '../../../services/engine-client/operate.js';
-import { MAX_BATCH, type JobPage, type JobState, type StoredJob } from '../../../services/jobs/engine.js';
-import { ifSupported } from '../../../services/jobs/health.js';
-import type { Jobs } from '../../../services/jobs/jobs.js';
-import { browseJobs } from '../../../services/jobs/operate.js';
-import { MAX_MATCHES, PAGE_SIZE, type ViewRequest } from './view.js';
+import { countInBatches } from '../../../services/engine-client/operate.ts';
+import { MAX_BATCH, type JobPage, type JobState, type StoredJob } from '../../../services/jobs/engine.ts';
+import { ifSupported } from '../../../services/jobs/health.ts';
+import type { Jobs } from '../../../services/jobs/jobs.ts';
+import { browseJobs } from '../../../services/jobs/operate.ts';
+import { MAX_MATCHES, PAGE_SIZE, type ViewRequest } from './view.ts';
 
 /** The most jobs that are scanned in one state of a queue. Done jobs are the most numerous, and need no repair. */
 const MAX_PER_STATE = { dead: 5000, running: 5000, delayed: 5000, waiting: 5000, done: 1000 };

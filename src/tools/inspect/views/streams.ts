@@ -2,10 +2,10 @@
  * Supplies the data for the status page's stream views: a consumer group with the records that it is stuck on, its dead
  * letters, and search by id or key.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { countInBatches } from '../../../services/engine-client/operate.js';
-import { decodeDeadLetter, type DeadLetter } from '../../../services/stream/groups/dead-letters.js';
-import type { Group, GroupStatus, StuckRecord } from '../../../services/stream/groups/group.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { countInBatches } from '../../../services/engine-client/operate.ts';
+import { decodeDeadLetter, type DeadLetter } from '../../../services/stream/groups/dead-letters.ts';
+import type { Group, GroupStatus, StuckRecord } from '../../../services/stream/groups/group.ts';
 import {
   countStreams,
   findDeadLetter,
@@ -15,9 +15,9 @@ import {
   requireStream,
   scanDeadLetters,
   withStacks,
-} from '../../../services/stream/operate.js';
-import type { Stream } from '../../../services/stream/stream.js';
-import type { Streams } from '../../../services/stream/streams.js';
+} from '../../../services/stream/operate.ts';
+import type { Stream } from '../../../services/stream/stream.ts';
+import type { Streams } from '../../../services/stream/streams.ts';
 import {
   formatJson,
   PAGE_SIZE,
@@ -27,7 +27,7 @@ import {
   type SearchResult,
   type ViewRequest,
   type Views,
-} from './view.js';
+} from './view.ts';
 
 /** A record's data and headers as JSON, or `null` if the reader may not see them. */
 interface RecordContent {

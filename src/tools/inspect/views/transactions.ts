@@ -2,22 +2,22 @@
  * The saga views of the status page: a list of transactions by state, a single transaction with its timeline, and a
  * search by id.
  */
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { countInBatches } from '../../../services/engine-client/operate.js';
-import { History } from '../../../services/transaction/coordinator/history.js';
-import { toOperatorView } from '../../../services/transaction/coordinator/operator.js';
-import type { StoredResult } from '../../../services/transaction/coordinator/results.js';
-import { timelineOf, type TimelineEntry } from '../../../services/transaction/coordinator/timeline.js';
-import { byPosition, matchesFilter, selectsEnded, takePage } from '../../../services/transaction/store/browse.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { countInBatches } from '../../../services/engine-client/operate.ts';
+import { History } from '../../../services/transaction/coordinator/history.ts';
+import { toOperatorView } from '../../../services/transaction/coordinator/operator.ts';
+import type { StoredResult } from '../../../services/transaction/coordinator/results.ts';
+import { timelineOf, type TimelineEntry } from '../../../services/transaction/coordinator/timeline.ts';
+import { byPosition, matchesFilter, selectsEnded, takePage } from '../../../services/transaction/store/browse.ts';
 import type {
   BrowsePosition,
   BrowseQuery,
   TransactionHistory,
   TransactionRecord,
   TransactionStore,
-} from '../../../services/transaction/store/store.js';
-import { truncate } from '../kinds/engine-reader.js';
+} from '../../../services/transaction/store/store.ts';
+import { truncate } from '../kinds/engine-reader.ts';
 import {
   formatJson,
   MAX_DETAIL_LENGTH,
@@ -28,7 +28,7 @@ import {
   type SearchResult,
   type ViewRequest,
   type Views,
-} from './view.js';
+} from './view.ts';
 
 /** `active` is `open` and `committing` together: the sagas that run or wait. */
 const FILTERS = ['stuck', 'active', 'open', 'committing', 'aborting', 'committed', 'aborted'] as const;

@@ -2,11 +2,11 @@
  * Shared code for the views of the status page. A view is a list, detail page or search result of one component (a
  * "part"), and is read on demand at `/views/PART/VIEW`.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import { withTimeout } from '../../../base/waiting/index.js';
-import { truncate } from '../kinds/engine-reader.js';
-import type { ShownPayloads } from '../options.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
+import { withTimeout } from '../../../base/waiting/index.ts';
+import { truncate } from '../kinds/engine-reader.ts';
+import type { ShownPayloads } from '../options.ts';
 
 /** The number of rows in a page of a list. */
 export const PAGE_SIZE = 25;

@@ -3,21 +3,21 @@
  * listed again at each scrape: `workOf` lists the running workers and consumers, and the field `measured` of each is
  * the object to collect metrics from.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { workOf, type MetricsTarget } from '../../../base/waiting/work.js';
-import type { App } from '../../../services/app/app.js';
-import { partsOf, type AppParts } from '../../../services/app/create-app.js';
-import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
-import type { Metric, MetricRow } from '../metric.js';
-import { collector, type Collector } from '../metrics.js';
-import { capacityMetrics } from './capacity.js';
-import { COUNTING_KEYS, type CountingOptions } from './counting.js';
-import { jobMetrics, workerMetrics } from './jobs.js';
-import { limitMetrics } from './policies.js';
-import { raftMetrics, sessionMetrics, storeMetrics } from './raft.js';
-import { consumerMetrics, streamMetrics } from './streams.js';
-import { coordinatorGauges, countStore, storeGauges } from './transactions.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { workOf, type MetricsTarget } from '../../../base/waiting/work.ts';
+import type { App } from '../../../services/app/app.ts';
+import { partsOf, type AppParts } from '../../../services/app/create-app.ts';
+import type { StoreMember } from '../../../services/coordination/embedded/replica.ts';
+import type { Metric, MetricRow } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
+import { capacityMetrics } from './capacity.ts';
+import { COUNTING_KEYS, type CountingOptions } from './counting.ts';
+import { jobMetrics, workerMetrics } from './jobs.ts';
+import { limitMetrics } from './policies.ts';
+import { raftMetrics, sessionMetrics, storeMetrics } from './raft.ts';
+import { consumerMetrics, streamMetrics } from './streams.ts';
+import { coordinatorGauges, countStore, storeGauges } from './transactions.ts';
 
 /**
  * Collects the metrics of all parts of an app: its member, store, queues, streams, sagas, workers, consumers and rate

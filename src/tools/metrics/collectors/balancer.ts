@@ -1,6 +1,6 @@
-import type { Balancer } from '../../../traffic/balancer/balancer.js';
-import { collector, type Collector } from '../metrics.js';
-import { gauge, type MetricRow } from '../metric.js';
+import type { Balancer } from '../../../traffic/balancer/balancer.ts';
+import { collector, type Collector } from '../metrics.ts';
+import { gauge, type MetricRow } from '../metric.ts';
 
 /** The data that the collector reads from a balancer at each scrape. A field is `null` if the balancer lacks it. */
 export interface BalancerReading {

@@ -1,6 +1,6 @@
-import type { Capacity } from '../../../replication/state/capacity.js';
-import type { Metric, MetricRow } from '../metric.js';
-import { collector, type Collector } from '../metrics.js';
+import type { Capacity } from '../../../replication/state/capacity.ts';
+import type { Metric, MetricRow } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
 
 /**
  * Defines a gauge of one capacity field, labelled by resource. With `unit`, it includes only the resources that are

@@ -1,12 +1,12 @@
 /** Background polling for metrics that need a query to a storage engine, such as the number of jobs in each queue. */
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type ReportOptions } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import { checkSignal, sleepInBackground, withTimeout } from '../../../base/waiting/index.js';
-import { outsideTrace } from '../../../io/requests/traced.js';
-import { gauge, type Metric } from '../metric.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { checkSignal, sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
+import { outsideTrace } from '../../../io/requests/traced.ts';
+import { gauge, type Metric } from '../metric.ts';
 
 /** Options of `appMetrics`, `jobMetrics` and `streamMetrics`. `onError` and `log` get the reason when a count fails. */
 export interface CountingOptions extends ReportOptions {

@@ -1,7 +1,7 @@
-import type { HeartbeatsStatus } from '../../../traffic/detector/heartbeats/heartbeats.js';
-import type { HeartbeatPeer } from '../../../traffic/detector/heartbeats/peer.js';
-import { collector, type Collector } from '../metrics.js';
-import { counter, gauge } from '../metric.js';
+import type { HeartbeatsStatus } from '../../../traffic/detector/heartbeats/heartbeats.ts';
+import type { HeartbeatPeer } from '../../../traffic/detector/heartbeats/peer.ts';
+import { collector, type Collector } from '../metrics.ts';
+import { counter, gauge } from '../metric.ts';
 
 /** The data that the collector reads from `Heartbeats` at each scrape. */
 export interface HeartbeatsReading {

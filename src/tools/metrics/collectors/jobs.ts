@@ -1,13 +1,13 @@
-import { checkOptions } from '../../../base/core/options.js';
-import { countInBatches } from '../../../services/engine-client/operate.js';
-import { FailureCounter } from '../../../services/jobs/failures.js';
-import type { Jobs } from '../../../services/jobs/jobs.js';
-import { examineQueues, type QueueCounts } from '../../../services/jobs/problems.js';
-import type { Worker } from '../../../services/jobs/worker.js';
-import type { WorkerDurations, WorkerStatus } from '../../../services/jobs/worker-options.js';
-import { counter, gauge, histogram, type Metric, type MetricRow } from '../metric.js';
-import { collector, type Collector } from '../metrics.js';
-import { countingMetrics, countInBackground, type CountingOptions } from './counting.js';
+import { checkOptions } from '../../../base/core/options.ts';
+import { countInBatches } from '../../../services/engine-client/operate.ts';
+import { FailureCounter } from '../../../services/jobs/failures.ts';
+import type { Jobs } from '../../../services/jobs/jobs.ts';
+import { examineQueues, type QueueCounts } from '../../../services/jobs/problems.ts';
+import type { Worker } from '../../../services/jobs/worker.ts';
+import type { WorkerDurations, WorkerStatus } from '../../../services/jobs/worker-options.ts';
+import { counter, gauge, histogram, type Metric, type MetricRow } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
+import { countingMetrics, countInBackground, type CountingOptions } from './counting.ts';
 
 /** The last counts of all queues; `null` if there is no recent count. */
 export type JobsReading = {

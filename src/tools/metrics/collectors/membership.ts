@@ -1,7 +1,7 @@
-import type { MembershipStatus } from '../../../replication/membership/membership.js';
-import type { Member } from '../../../replication/membership/member.js';
-import { collector, type Collector } from '../metrics.js';
-import { counter, gauge } from '../metric.js';
+import type { MembershipStatus } from '../../../replication/membership/membership.ts';
+import type { Member } from '../../../replication/membership/member.ts';
+import { collector, type Collector } from '../metrics.ts';
+import { counter, gauge } from '../metric.ts';
 
 /** The data that the collector reads from a `Membership` at each scrape. */
 export interface GroupReading {

@@ -1,8 +1,8 @@
-import type { CommitStatus } from '../../../services/transaction/commit/protocol.js';
-import type { CacheStatus } from '../../../traffic/cache/options.js';
-import type { CircuitBreakerStatus } from '../../../traffic/resilience/breaker/circuit-breaker.js';
-import { collector, type Collector } from '../metrics.js';
-import { counter, gauge } from '../metric.js';
+import type { CommitStatus } from '../../../services/transaction/commit/protocol.ts';
+import type { CacheStatus } from '../../../traffic/cache/options.ts';
+import type { CircuitBreakerStatus } from '../../../traffic/resilience/breaker/circuit-breaker.ts';
+import { collector, type Collector } from '../metrics.ts';
+import { counter, gauge } from '../metric.ts';
 
 /** The counters of a limiter from `quorate/resilience`. Each kind of limiter reports only some of them. */
 export interface LimitStatus {

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { gauge } from '../metric.js';
-import { collector, type Collector } from '../metrics.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { gauge } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
 
 /** The status fields of a node from `quorate/primary-backup` that describe its in-sync replica set. */
 export interface InSyncReading {

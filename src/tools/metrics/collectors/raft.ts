@@ -2,17 +2,17 @@
  * Metric collectors for a member of a replicated log (Raft, Multi-Paxos, Zab or primary-backup), its client sessions
  * and its store.
  */
-import type { LogNode } from '../../../replication/log/replicated-log.js';
-import type { HistogramStatus } from '../../../base/core/histogram.js';
-import type { PeerStatus, Transport } from '../../../base/core/transport.js';
-import type { LeaderLogStatus } from '../../../replication/consensus/leader-log/node/status.js';
-import type { MultiPaxosNodeStatus } from '../../../replication/paxos/multi-paxos/node-status.js';
-import type { RaftNodeStatus } from '../../../replication/raft/node.js';
-import type { SessionMachineStatus } from '../../../replication/sessions/with-sessions.js';
-import type { StoreContents } from '../../../services/coordination/embedded/service.js';
-import { collector, type Collector } from '../metrics.js';
-import { counter, gauge, histogram, type Metric } from '../metric.js';
-import { peerMetrics } from './transport.js';
+import type { LogNode } from '../../../replication/log/replicated-log.ts';
+import type { HistogramStatus } from '../../../base/core/histogram.ts';
+import type { PeerStatus, Transport } from '../../../base/core/transport.ts';
+import type { LeaderLogStatus } from '../../../replication/consensus/leader-log/node/status.ts';
+import type { MultiPaxosNodeStatus } from '../../../replication/paxos/multi-paxos/node-status.ts';
+import type { RaftNodeStatus } from '../../../replication/raft/node.ts';
+import type { SessionMachineStatus } from '../../../replication/sessions/with-sessions.ts';
+import type { StoreContents } from '../../../services/coordination/embedded/service.ts';
+import { collector, type Collector } from '../metrics.ts';
+import { counter, gauge, histogram, type Metric } from '../metric.ts';
+import { peerMetrics } from './transport.ts';
 
 /** A `RaftNode` or a `MultiPaxosNode`. */
 export interface ObservedNode {

@@ -1,7 +1,7 @@
-import type { ReplicaRouter } from '../../../services/replicas/router.js';
-import type { ReplicaRouterStatus } from '../../../services/replicas/status.js';
-import { counter, gauge } from '../metric.js';
-import { collector, type Collector } from '../metrics.js';
+import type { ReplicaRouter } from '../../../services/replicas/router.ts';
+import type { ReplicaRouterStatus } from '../../../services/replicas/status.ts';
+import { counter, gauge } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
 
 /** Collects metrics of a router from `openReplicaRouter`. */
 export function replicaRouterMetrics(router: Pick<ReplicaRouter, 'status'>): Collector<ReplicaRouterStatus> {

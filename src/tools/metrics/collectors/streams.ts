@@ -1,12 +1,12 @@
-import { checkOptions } from '../../../base/core/options.js';
-import type { Shards, ShardsStatus } from '../../../services/shards/shards.js';
-import type { Consumer, ConsumerStatus } from '../../../services/stream/groups/consumer.js';
-import type { GroupStatus } from '../../../services/stream/groups/group.js';
-import { countStreams, isTrimmed, type StreamCounts } from '../../../services/stream/operate.js';
-import type { Streams } from '../../../services/stream/streams.js';
-import { counter, gauge, type Metric, type MetricRow } from '../metric.js';
-import { collector, type Collector } from '../metrics.js';
-import { countingMetrics, countInBackground, type CountingOptions } from './counting.js';
+import { checkOptions } from '../../../base/core/options.ts';
+import type { Shards, ShardsStatus } from '../../../services/shards/shards.ts';
+import type { Consumer, ConsumerStatus } from '../../../services/stream/groups/consumer.ts';
+import type { GroupStatus } from '../../../services/stream/groups/group.ts';
+import { countStreams, isTrimmed, type StreamCounts } from '../../../services/stream/operate.ts';
+import type { Streams } from '../../../services/stream/streams.ts';
+import { counter, gauge, type Metric, type MetricRow } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
+import { countingMetrics, countInBackground, type CountingOptions } from './counting.ts';
 
 /** The last counts of all streams; `null` if there is no recent count. */
 export type StreamsReading = { readonly streams: readonly StreamCounts[]; readonly ageMs: number } | null;

@@ -1,10 +1,10 @@
-import { ClosedError } from '../../../base/core/errors.js';
-import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.js';
-import type { CoordinatorStatus } from '../../../services/transaction/coordinator/status.js';
-import type { TransactionCount, TransactionStore } from '../../../services/transaction/store/store.js';
-import { gauge, type Metric, type MetricRow } from '../metric.js';
-import { collector, type Collector } from '../metrics.js';
-import { countInBackground, type CountingOptions } from './counting.js';
+import { ClosedError } from '../../../base/core/errors.ts';
+import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.ts';
+import type { CoordinatorStatus } from '../../../services/transaction/coordinator/status.ts';
+import type { TransactionCount, TransactionStore } from '../../../services/transaction/store/store.ts';
+import { gauge, type Metric, type MetricRow } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
+import { countInBackground, type CountingOptions } from './counting.ts';
 
 interface StoreCounts {
   readonly counts: readonly TransactionCount[];

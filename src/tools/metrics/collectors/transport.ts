@@ -1,6 +1,6 @@
-import type { PeerStatus, TransportStatus } from '../../../base/core/transport.js';
-import { collector, type Collector } from '../metrics.js';
-import { counter, gauge, type Metric, type MetricRow } from '../metric.js';
+import type { PeerStatus, TransportStatus } from '../../../base/core/transport.ts';
+import { collector, type Collector } from '../metrics.ts';
+import { counter, gauge, type Metric, type MetricRow } from '../metric.ts';
 
 type PeerField = 'connected' | 'sent' | 'sentBytes' | 'dropped' | 'received' | 'receivedBytes' | 'queuedBytes';
 

@@ -2,8 +2,8 @@
  * Structural types and checks for `@opentelemetry/api`. The application passes that package in, so this library does
  * not depend on it.
  */
-import { checkOptions } from '../../../base/core/options.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
+import { checkOptions } from '../../../base/core/options.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
 
 /** Attributes of OpenTelemetry. */
 export type Attributes = Readonly<Record<string, string | number>>;

@@ -2,21 +2,21 @@
  * Creates OpenTelemetry spans from the library's diagnostics channels. Each operation publishes a `start` message, and
  * a subscriber may set the message's `around` field to a wrapper, inside which the operation then runs.
  */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { isError, reasonOf } from '../../../base/core/reason.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { isError, reasonOf } from '../../../base/core/reason.ts';
 import type {
   TracedBackground,
   TracedProposal,
   TracedRequest,
   TracedService,
   TracedWork,
-} from '../../../io/requests/traced.js';
-import type { TracedCall } from '../../../replication/state/caller.js';
-import type { TracedAdd, TracedAttempt } from '../../../services/jobs/traced.js';
-import type { TracedAppend, TracedHandling } from '../../../services/stream/traced.js';
-import type { TracedSaga, TracedStep } from '../../../services/transaction/coordinator/traced.js';
-import type { TracedMessage } from '../../../services/transaction/messages/message.js';
+} from '../../../io/requests/traced.ts';
+import type { TracedCall } from '../../../replication/state/caller.ts';
+import type { TracedAdd, TracedAttempt } from '../../../services/jobs/traced.ts';
+import type { TracedAppend, TracedHandling } from '../../../services/stream/traced.ts';
+import type { TracedSaga, TracedStep } from '../../../services/transaction/coordinator/traced.ts';
+import type { TracedMessage } from '../../../services/transaction/messages/message.ts';
 import {
   checkOpenTelemetry,
   ERROR,
@@ -27,7 +27,7 @@ import {
   type OpenTelemetryOptions,
   type OtelApi,
   type OtelSpan,
-} from './api.js';
+} from './api.ts';
 
 /** The additional parts of `@opentelemetry/api` that only this file uses. */
 type TracingApi = OtelApi & {

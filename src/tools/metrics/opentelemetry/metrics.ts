@@ -1,7 +1,7 @@
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { seriesOf, type MetricFamily } from '../family.js';
-import type { Metrics } from '../metrics.js';
-import { checkOpenTelemetry, type Attributes, type OpenTelemetryApi, type OpenTelemetryOptions } from './api.js';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { seriesOf, type MetricFamily } from '../family.ts';
+import type { Metrics } from '../metrics.ts';
+import { checkOpenTelemetry, type Attributes, type OpenTelemetryApi, type OpenTelemetryOptions } from './api.ts';
 
 /** An OpenTelemetry observable instrument. This type and `Meter` declare only the members that are needed here. */
 interface Instrument {

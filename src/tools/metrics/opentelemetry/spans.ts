@@ -1,15 +1,15 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { isError, reasonOf } from '../../../base/core/reason.js';
-import { checkClock } from '../../../base/core/system.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { isError, reasonOf } from '../../../base/core/reason.ts';
+import { checkClock } from '../../../base/core/system.ts';
 import {
   recorder,
   whenEnded,
   type Call,
   type CommonMiddleware,
   type CallEndListener,
-} from '../../../traffic/rpc/middleware.js';
-import { extractParent } from '../../../traffic/rpc/trace-context.js';
+} from '../../../traffic/rpc/middleware.ts';
+import { extractParent } from '../../../traffic/rpc/trace-context.ts';
 import {
   checkOpenTelemetry,
   ERROR,
@@ -17,7 +17,7 @@ import {
   type Attributes,
   type OpenTelemetryApi,
   type OpenTelemetryOptions,
-} from './api.js';
+} from './api.ts';
 
 /** Options of {@link callSpans}. */
 export interface CallSpansOptions extends OpenTelemetryOptions {

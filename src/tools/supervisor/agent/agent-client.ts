@@ -5,17 +5,17 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { systemClock } from '../../../base/core/system.js';
-import { checkSignal, sleep } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { isAlive } from '../run/processes.js';
-import { checkDirectory } from './options.js';
-import type { AgentAnswer, AgentRequest } from './requests.js';
-import { checkDeploy, type VersionSource } from './source.js';
-import { Mailbox, readJson } from './state-files.js';
-import { STATUS_FILE, type AgentStatus, type PublishedStatus } from './status.js';
+import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { checkSignal, sleep } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { isAlive } from '../run/processes.ts';
+import { checkDirectory } from './options.ts';
+import type { AgentAnswer, AgentRequest } from './requests.ts';
+import { checkDeploy, type VersionSource } from './source.ts';
+import { Mailbox, readJson } from './state-files.ts';
+import { STATUS_FILE, type AgentStatus, type PublishedStatus } from './status.ts';
 
 /** How long an agent may take to answer, in milliseconds. */
 const ANSWER_TIMEOUT_MS = 10_000;

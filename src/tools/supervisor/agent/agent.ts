@@ -1,25 +1,25 @@
 /** The supervisor agent. `Assignments` decides what each program should run, and `Supervision` when to start it. */
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { callListeners } from '../../../base/core/call-listener.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { reporter } from '../../../base/core/report.js';
-import { systemClock } from '../../../base/core/system.js';
-import { checkSignal, holdProcess, sleep } from '../../../base/waiting/index.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import { lock } from './lock.js';
-import type { PartCommand } from '../../inspect/part.js';
-import { Supervision, type Exit } from '../restarts/supervision.js';
-import type { ChangeMember } from '../rollout/changes.js';
-import { readProcessId } from '../run/processes.js';
-import { Assignments } from './assignments.js';
-import { catchErrors } from './catch-errors.js';
-import { agentCommands } from './commands.js';
-import { Downloads } from './downloads.js';
-import { changeText, exitText, rolloutText, type AgentEvent } from './events.js';
+import { callListeners } from '../../../base/core/call-listener.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { reporter } from '../../../base/core/report.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { checkSignal, holdProcess, sleep } from '../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { lock } from './lock.ts';
+import type { PartCommand } from '../../inspect/part.ts';
+import { Supervision, type Exit } from '../restarts/supervision.ts';
+import type { ChangeMember } from '../rollout/changes.ts';
+import { readProcessId } from '../run/processes.ts';
+import { Assignments } from './assignments.ts';
+import { catchErrors } from './catch-errors.ts';
+import { agentCommands } from './commands.ts';
+import { Downloads } from './downloads.ts';
+import { changeText, exitText, rolloutText, type AgentEvent } from './events.ts';
 import {
   AGENT_PROBLEM,
   checkAgent,
@@ -29,12 +29,12 @@ import {
   type AgentSettings,
   type Program,
   type ProgramOptions,
-} from './options.js';
-import { AgentRequests } from './requests.js';
-import type { VersionSource } from './source.js';
-import { ASSIGNED_FILE, Mailbox, PRIVATE_MODE, readJson, SESSION_FILE, writeJson } from './state-files.js';
-import { hasFinished, STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.js';
-import { SupervisedProgram } from './supervised-program.js';
+} from './options.ts';
+import { AgentRequests } from './requests.ts';
+import type { VersionSource } from './source.ts';
+import { ASSIGNED_FILE, Mailbox, PRIVATE_MODE, readJson, SESSION_FILE, writeJson } from './state-files.ts';
+import { hasFinished, STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.ts';
+import { SupervisedProgram } from './supervised-program.ts';
 
 /** How often an agent checks its programs, in milliseconds. */
 const TICK_MS = 100;

@@ -6,8 +6,8 @@ import { createHash } from 'node:crypto';
 import { readdir, readlink, realpath, writeFile } from 'node:fs/promises';
 import { isAbsolute, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { isErrorOf } from '../../../base/core/realms.js';
-import type { VersionSource } from './source.js';
+import { isErrorOf } from '../../../base/core/realms.ts';
+import type { VersionSource } from './source.ts';
 
 const MAX_ARCHIVE_BYTES = 4 * 2 ** 30;
 /** The size limit of tar's file listing: enough for about a million names. */

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Clock } from '../../../base/core/clock.js';
-import type { Report } from '../../../base/core/report.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Report } from '../../../base/core/report.ts';
 import {
   Changes,
   confirmChange,
@@ -15,11 +15,11 @@ import {
   type ChangeRecord,
   type StartSpec,
   type StartSpecs,
-} from '../rollout/changes.js';
-import { isInProgress, withAbort, type RolloutStatus } from '../rollout/upgrades.js';
-import type { AgentSettings, Program } from './options.js';
-import { PRIVATE_MODE, readJson, writeJson } from './state-files.js';
-import { Versions } from './versions.js';
+} from '../rollout/changes.ts';
+import { isInProgress, withAbort, type RolloutStatus } from '../rollout/upgrades.ts';
+import type { AgentSettings, Program } from './options.ts';
+import { PRIVATE_MODE, readJson, writeJson } from './state-files.ts';
+import { Versions } from './versions.ts';
 
 /** The options and the version that a program should run with now. */
 export interface Assignment {

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
-import type { PartCommand } from '../../inspect/part.js';
-import type { Agent } from './agent.js';
+import type { PartCommand } from '../../inspect/part.ts';
+import type { Agent } from './agent.ts';
 
 /** The agent's operator commands on the `quorate/inspect` status page. */
 export function agentCommands(agent: Agent, versions: string | null): Readonly<Record<string, PartCommand>> {

@@ -2,16 +2,16 @@ import { createHash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { systemClock } from '../../../base/core/system.js';
-import { linkAbort, retryTemporary, unlessAborted, withTimeout } from '../../../base/waiting/index.js';
-import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
-import { download, flush, isWorthRetrying, unpack } from './archive.js';
-import { checkVersion } from './options.js';
-import { checkSource, type VersionSource } from './source.js';
-import { readJson } from './state-files.js';
-import { requireVersions } from './versions.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { linkAbort, retryTemporary, unlessAborted, withTimeout } from '../../../base/waiting/index.ts';
+import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.ts';
+import { download, flush, isWorthRetrying, unpack } from './archive.ts';
+import { checkVersion } from './options.ts';
+import { checkSource, type VersionSource } from './source.ts';
+import { readJson } from './state-files.ts';
+import { requireVersions } from './versions.ts';
 
 /** The file in a version's folder with the digest of its archive. */
 const DIGEST_FILE = '.quorate-sha256.json';

@@ -1,5 +1,5 @@
-import type { Exit } from '../restarts/supervision.js';
-import type { RolloutRecord } from '../rollout/rollout.js';
+import type { Exit } from '../restarts/supervision.ts';
+import type { RolloutRecord } from '../rollout/rollout.ts';
 
 /** Something that happened to the programs of an {@link Agent}. */
 export interface AgentEvent {

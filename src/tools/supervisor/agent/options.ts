@@ -1,5 +1,5 @@
 import { isAbsolute, resolve } from 'node:path';
-import { describeValue, InvalidOptionError } from '../../../base/core/errors.js';
+import { describeValue, InvalidOptionError } from '../../../base/core/errors.ts';
 import {
   checkBoolean,
   checkFunction,
@@ -8,13 +8,13 @@ import {
   checkOptionKeys,
   checkOptions,
   checkRecord,
-} from '../../../base/core/options.js';
-import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { createRestartBackoff, type GrowingWaitsOptions } from '../restarts/restart-backoff.js';
-import { checkIntensity, type IntensityOptions } from '../restarts/intensity.js';
-import type { RestartKind, RestartStrategy, SupervisionRules } from '../restarts/supervision.js';
-import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
-import type { Gate, UpgradeRules } from '../rollout/upgrades.js';
+} from '../../../base/core/options.ts';
+import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { createRestartBackoff, type GrowingWaitsOptions } from '../restarts/restart-backoff.ts';
+import { checkIntensity, type IntensityOptions } from '../restarts/intensity.ts';
+import type { RestartKind, RestartStrategy, SupervisionRules } from '../restarts/supervision.ts';
+import { checkRollout, type RolloutOptions } from '../rollout/rollout.ts';
+import type { Gate, UpgradeRules } from '../rollout/upgrades.ts';
 
 /** The definition of a program that an {@link Agent} runs: its command, and how to restart and stop it. */
 export interface ProgramOptions {

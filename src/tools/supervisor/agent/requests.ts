@@ -1,8 +1,8 @@
-import { evictOldest } from '../../../base/collections/evict.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { Agent } from './agent.js';
-import type { VersionSource } from './source.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { Agent } from './agent.ts';
+import type { VersionSource } from './source.ts';
 
 /**
  * A request from another process to an agent. The sender repeats a `fetch` with the same `id` while the answer is

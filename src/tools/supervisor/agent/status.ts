@@ -1,7 +1,7 @@
-import type { ProgramState } from '../restarts/supervision.js';
-import type { RolloutStatus } from '../rollout/upgrades.js';
-import type { ProcessId } from '../run/processes.js';
-import type { EndedRun } from './supervised-program.js';
+import type { ProgramState } from '../restarts/supervision.ts';
+import type { RolloutStatus } from '../rollout/upgrades.ts';
+import type { ProcessId } from '../run/processes.ts';
+import type { EndedRun } from './supervised-program.ts';
 
 /** The status of a program. */
 export interface ProgramStatus {

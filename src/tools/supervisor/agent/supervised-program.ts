@@ -5,18 +5,18 @@
 import { createHash } from 'node:crypto';
 import { closeSync, existsSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { withTimeout } from '../../../base/waiting/index.js';
-import { NOTIFY_VARIABLE, parseNotice, type Notice } from '../notify.js';
-import type { Exit } from '../restarts/supervision.js';
-import { limitOutput, RunFolders } from '../run/run-folders.js';
-import { Run } from '../run/run.js';
-import type { Assignment } from './assignments.js';
-import type { Program } from './options.js';
-import { readJson, writeJson } from './state-files.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { withTimeout } from '../../../base/waiting/index.ts';
+import { NOTIFY_VARIABLE, parseNotice, type Notice } from '../notify.ts';
+import type { Exit } from '../restarts/supervision.ts';
+import { limitOutput, RunFolders } from '../run/run-folders.ts';
+import { Run } from '../run/run.ts';
+import type { Assignment } from './assignments.ts';
+import type { Program } from './options.ts';
+import { readJson, writeJson } from './state-files.ts';
 
 /** How the last run of a program ended. */
 export interface EndedRun extends Exit {

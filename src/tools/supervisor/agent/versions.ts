@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Clock } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import type { RolloutMember } from '../rollout/rollout.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import type { RolloutMember } from '../rollout/rollout.ts';
 import {
   Upgrades,
   withAbort,
@@ -11,9 +11,9 @@ import {
   withRollout,
   type RolloutStatus,
   type VersionRecord,
-} from '../rollout/upgrades.js';
-import { checkVersion, type AgentSettings } from './options.js';
-import { readJson, writeJson } from './state-files.js';
+} from '../rollout/upgrades.ts';
+import { checkVersion, type AgentSettings } from './options.ts';
+import { readJson, writeJson } from './state-files.ts';
 
 /** Persists the version that each of an agent's programs should run, and drives upgrades. */
 export class Versions {

@@ -3,13 +3,13 @@
  * plan change rolls out new program options from the fleet's plan, which says what runs where. The progress of both is
  * stored in one `FleetRecord`.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { changeText } from '../agent/events.js';
-import { Changes } from '../rollout/changes.js';
-import { Upgrades, type RolloutStatus, type UpgradeRules } from '../rollout/upgrades.js';
-import { membersOf, withPlan, type FleetRecord, type FleetView } from './view.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import type { CoordinationStore } from '../../../services/coordination/store.ts';
+import { changeText } from '../agent/events.ts';
+import { Changes } from '../rollout/changes.ts';
+import { Upgrades, type RolloutStatus, type UpgradeRules } from '../rollout/upgrades.ts';
+import { membersOf, withPlan, type FleetRecord, type FleetView } from './view.ts';
 
 /** The dependencies of a {@link Controller}. */
 interface ControllerDependencies {

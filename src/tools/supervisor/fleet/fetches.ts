@@ -2,10 +2,10 @@
  * Coordinates version downloads in a fleet. A deploy writes a download request to the store, each host's agent
  * downloads the version and reports the result in `fetched`, and the upgrade starts once all have succeeded.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { Agent } from '../agent/agent.js';
-import { targetVersionOf, type Download, type FleetRecord, type FleetView } from './view.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { Agent } from '../agent/agent.ts';
+import { targetVersionOf, type Download, type FleetRecord, type FleetView } from './view.ts';
 
 /** How many earlier versions' sources are kept, so that a new host can download one if an operator redeploys it. */
 const MAX_OLD_SOURCES = 10;

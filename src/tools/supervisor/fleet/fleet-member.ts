@@ -3,22 +3,22 @@
  * run on which hosts), publish this host's status, download missing versions, and campaign for the role of controller,
  * which drives rollouts.
  */
-import { copyData } from '../../../base/core/copy-data.js';
-import { ClosedError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, type Report } from '../../../base/core/report.js';
-import { backOffMs, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
-import type { Entry } from '../../../services/coordination/entry.js';
-import { Election } from '../../../services/coordination/recipes/election.js';
-import type { CoordinationStore } from '../../../services/coordination/store.js';
-import type { PartCommand } from '../../inspect/part.js';
-import type { Agent } from '../agent/agent.js';
-import { hasFinished } from '../agent/status.js';
-import { changeNumberOf } from '../rollout/changes.js';
-import type { UpgradeRules } from '../rollout/upgrades.js';
-import { Controller } from './controller.js';
-import { HostFetches } from './fetches.js';
-import type { Fleet } from './fleet.js';
+import { copyData } from '../../../base/core/copy-data.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { reporter, type Report } from '../../../base/core/report.ts';
+import { backOffMs, sleepInBackground, waitAtMost } from '../../../base/waiting/index.ts';
+import type { Entry } from '../../../services/coordination/entry.ts';
+import { Election } from '../../../services/coordination/recipes/election.ts';
+import type { CoordinationStore } from '../../../services/coordination/store.ts';
+import type { PartCommand } from '../../inspect/part.ts';
+import type { Agent } from '../agent/agent.ts';
+import { hasFinished } from '../agent/status.ts';
+import { changeNumberOf } from '../rollout/changes.ts';
+import type { UpgradeRules } from '../rollout/upgrades.ts';
+import { Controller } from './controller.ts';
+import { HostFetches } from './fetches.ts';
+import type { Fleet } from './fleet.ts';
 import {
   memberName,
   targetOptionsOf,
@@ -30,7 +30,7 @@ import {
   type FleetStatus,
   type FleetView,
   type HostRecord,
-} from './view.js';
+} from './view.ts';
 
 /** Options of {@link FleetMember}. */
 interface FleetMemberOptions {

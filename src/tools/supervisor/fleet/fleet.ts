@@ -1,15 +1,15 @@
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, createWarnOnce, type Report, type ReportOptions, type WarnOnce } from '../../../base/core/report.js';
-import { checkSignal, sleep, retryTemporary } from '../../../base/waiting/index.js';
-import { nullOnError } from '../../../io/client/errors.js';
-import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { CoordinationStore } from '../../../services/coordination/store.js';
-import type { Agent } from '../agent/agent.js';
-import { checkPrograms, checkVersion, checkProgramEntries, checkRedacted } from '../agent/options.js';
-import { checkDeploy, type VersionSource } from '../agent/source.js';
-import { confirmChange } from '../rollout/changes.js';
-import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reporter, createWarnOnce, type Report, type ReportOptions, type WarnOnce } from '../../../base/core/report.ts';
+import { checkSignal, sleep, retryTemporary } from '../../../base/waiting/index.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
+import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { CoordinationStore } from '../../../services/coordination/store.ts';
+import type { Agent } from '../agent/agent.ts';
+import { checkPrograms, checkVersion, checkProgramEntries, checkRedacted } from '../agent/options.ts';
+import { checkDeploy, type VersionSource } from '../agent/source.ts';
+import { confirmChange } from '../rollout/changes.ts';
+import { checkRollout, type RolloutOptions } from '../rollout/rollout.ts';
 import {
   isInProgress,
   withAbort,
@@ -17,9 +17,9 @@ import {
   withRollout,
   type Gate,
   type UpgradeRules,
-} from '../rollout/upgrades.js';
-import { isFetched, withSource } from './fetches.js';
-import { FleetMember } from './fleet-member.js';
+} from '../rollout/upgrades.ts';
+import { isFetched, withSource } from './fetches.ts';
+import { FleetMember } from './fleet-member.ts';
 import {
   membersOf,
   toFleetStatus,
@@ -30,7 +30,7 @@ import {
   type FleetRecord,
   type FleetStatus,
   type FleetView,
-} from './view.js';
+} from './view.ts';
 
 /** How often a deploy checks whether the agents have its version, in milliseconds. */
 const POLL_MS = 250;

@@ -3,12 +3,12 @@
  * consists of the plan, each host's status report, pending downloads, and the rollout state that the elected agent (the
  * controller) maintains.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { tryParseJson } from '../../../base/core/json.js';
-import type { Entry } from '../../../services/coordination/entry.js';
-import type { ProgramOptions } from '../agent/options.js';
-import type { VersionSource } from '../agent/source.js';
-import type { ProgramState } from '../restarts/supervision.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { tryParseJson } from '../../../base/core/json.ts';
+import type { Entry } from '../../../services/coordination/entry.ts';
+import type { ProgramOptions } from '../agent/options.ts';
+import type { VersionSource } from '../agent/source.ts';
+import type { ProgramState } from '../restarts/supervision.ts';
 import {
   changeNumberOf,
   initialChangeRecord,
@@ -19,9 +19,9 @@ import {
   type ChangeMember,
   type ChangeRecord,
   type StartSpec,
-} from '../rollout/changes.js';
-import type { RolloutRecord } from '../rollout/rollout.js';
-import { isInProgress, type RolloutStatus, type VersionRecord } from '../rollout/upgrades.js';
+} from '../rollout/changes.ts';
+import type { RolloutRecord } from '../rollout/rollout.ts';
+import { isInProgress, type RolloutStatus, type VersionRecord } from '../rollout/upgrades.ts';
 
 /** The definition of a program in a fleet's plan: its options, and the hosts that should run it. */
 export interface FleetProgram extends ProgramOptions {

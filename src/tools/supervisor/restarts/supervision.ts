@@ -2,7 +2,7 @@
  * Restart policies modelled on Erlang supervisors. Unless the strategy is `one`, each program depends on those listed
  * before it. `Intensity` limits the number of restarts within a time window.
  */
-import { Intensity, type IntensityOptions } from './intensity.js';
+import { Intensity, type IntensityOptions } from './intensity.ts';
 
 /**
  * When a program that ended by itself is started again: `permanent` always, `transient` if it failed, `temporary`

@@ -3,11 +3,11 @@
  * number that is treated as a version, so the upgrade logic (`Upgrades`) can drive it and roll it back. A member is one
  * program on one host.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import type { Report } from '../../../base/core/report.js';
-import type { ProgramOptions } from '../agent/options.js';
-import type { RolloutMember } from './rollout.js';
-import { isInProgress, Upgrades, type RolloutStatus, type UpgradeRules, type VersionRecord } from './upgrades.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Report } from '../../../base/core/report.ts';
+import type { ProgramOptions } from '../agent/options.ts';
+import type { RolloutMember } from './rollout.ts';
+import { isInProgress, Upgrades, type RolloutStatus, type UpgradeRules, type VersionRecord } from './upgrades.ts';
 
 /** The options that a program is started with. Changing them requires a restart. */
 export interface StartSpec {

@@ -2,11 +2,11 @@
  * Starts, aborts and drives rolling upgrades, and polls the gate: the user's check that returns a verdict (`Measure`)
  * on the new version. A member is one instance of a program.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { describeValue, QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { Report } from '../../../base/core/report.js';
-import { withTimeout } from '../../../base/waiting/index.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { describeValue, QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { withTimeout } from '../../../base/waiting/index.ts';
 import {
   GATE_WAIT_PREFIX,
   Rollout,
@@ -14,7 +14,7 @@ import {
   type RolloutMember,
   type RolloutOptions,
   type RolloutRecord,
-} from './rollout.js';
+} from './rollout.ts';
 
 /**
  * Judges a new version, or new options of programs. For new options, `version` is the version that the programs run, or

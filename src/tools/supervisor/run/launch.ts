@@ -5,8 +5,8 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { accessSync, closeSync, constants, openSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
-import { QuorateError } from '../../../base/core/errors.js';
-import { isArgumentOfAny, parseStat, readOrEmpty, type ProcessId } from './processes.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { isArgumentOfAny, parseStat, readOrEmpty, type ProcessId } from './processes.ts';
 
 /** The parameters for starting a process. */
 export interface Launch {

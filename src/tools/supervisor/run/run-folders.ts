@@ -12,7 +12,7 @@ import {
   truncateSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { OUTPUT } from './launch.js';
+import { OUTPUT } from './launch.ts';
 
 /** The folders of one program's executions ("runs"), each named by a sequence number and the start time. */
 export class RunFolders {

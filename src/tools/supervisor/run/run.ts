@@ -4,13 +4,13 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import type { Clock } from '../../../base/core/clock.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { exponentialMs, sleep, sleepInBackground } from '../../../base/waiting/index.js';
-import type { Exit } from '../restarts/supervision.js';
-import { whileSuspended } from './suspend.js';
-import { resolveClaim, launch, NOT_CLAIMED, readClaim, type Launch } from './launch.js';
-import { isAlive, findProcessTree, signalAll, type ProcessId } from './processes.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { exponentialMs, sleep, sleepInBackground } from '../../../base/waiting/index.ts';
+import type { Exit } from '../restarts/supervision.ts';
+import { whileSuspended } from './suspend.ts';
+import { resolveClaim, launch, NOT_CLAIMED, readClaim, type Launch } from './launch.ts';
+import { isAlive, findProcessTree, signalAll, type ProcessId } from './processes.ts';
 
 /** The environment variable that names a run's folder. All descendants of the run inherit it. */
 const RUN_VARIABLE = 'QUORATE_RUN';

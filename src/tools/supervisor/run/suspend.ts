@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { createExitHook } from './exit-hook.js';
-import { parseStat, readOrEmpty, type ProcessStat } from './processes.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { createExitHook } from './exit-hook.ts';
+import { parseStat, readOrEmpty, type ProcessStat } from './processes.ts';
 
 /** The longest wait for all threads to stop, in milliseconds. A thread stops only after its disk I/O ends. */
 const MAX_WAIT_MS = 50;

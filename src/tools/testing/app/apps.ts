@@ -2,15 +2,15 @@
  * Builds the apps of a simulated test on the simulation's clock, network and random numbers. The `world` is the
  * simulated environment that all processes of the test share.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { pickOptions } from '../../../base/core/options.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import type { RunningApp, AppEngine, AppSettings } from '../../../services/app/app.js';
-import { createApp } from '../../../services/app/create-app.js';
-import { openAppClient } from '../../../services/app/embedded/client.js';
-import type { SimulatedProcess } from './process.js';
-import type { TestAppOptions, TestHost } from './test-app.js';
-import type { AppWorld } from './world.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { pickOptions } from '../../../base/core/options.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import type { RunningApp, AppEngine, AppSettings } from '../../../services/app/app.ts';
+import { createApp } from '../../../services/app/create-app.ts';
+import { openAppClient } from '../../../services/app/embedded/client.ts';
+import type { SimulatedProcess } from './process.ts';
+import type { TestAppOptions, TestHost } from './test-app.ts';
+import type { AppWorld } from './world.ts';
 
 /** The options of a test app that both members and clients take. */
 export const SHARED_KEYS = 'callTimeoutMs maxWatches pollMs coordinator log';

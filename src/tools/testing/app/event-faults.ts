@@ -2,7 +2,7 @@
  * Crashes and freezes the processes of a simulated app at fault points: places in the user's code such as the start or
  * end of a handler, a timer or a write. The `world` is the simulated environment that the processes share.
  */
-import { isQuorateError } from '../../../base/core/errors.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
 import {
   checkBoolean,
   checkFunction,
@@ -10,18 +10,18 @@ import {
   checkOptionKeys,
   checkOptions,
   pickOptions,
-} from '../../../base/core/options.js';
-import { sleepInBackground } from '../../../base/waiting/index.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import { RandomFaults, type Fault } from '../state/faults.js';
-import type { Members } from '../state/members.js';
-import { faultsAt, isCallPhase, type FaultPoint, type PointFault } from './fault-points.js';
-import type { SimulatedMember } from './member.js';
-import { locate, userFrames } from './origin.js';
-import type { SimulatedProcess } from './process.js';
-import { MIN_FAULT_MS, UNSKIPPED_MS } from './recovery.js';
-import type { AppFaultOptions } from './test-app.js';
-import type { AppWorld } from './world.js';
+} from '../../../base/core/options.ts';
+import { sleepInBackground } from '../../../base/waiting/index.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import { RandomFaults, type Fault } from '../state/faults.ts';
+import type { Members } from '../state/members.ts';
+import { faultsAt, isCallPhase, type FaultPoint, type PointFault } from './fault-points.ts';
+import type { SimulatedMember } from './member.ts';
+import { locate, userFrames } from './origin.ts';
+import type { SimulatedProcess } from './process.ts';
+import { MIN_FAULT_MS, UNSKIPPED_MS } from './recovery.ts';
+import type { AppFaultOptions } from './test-app.ts';
+import type { AppWorld } from './world.ts';
 
 /** Chooses the fault to inject when a process reaches a point in the user's code; `undefined` for no fault. */
 export type FaultPlan = (point: FaultPoint) => PointFault | undefined;

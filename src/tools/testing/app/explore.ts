@@ -2,12 +2,12 @@
  * Systematic fault injection. Runs a scenario once to record its fault points, the places in the user's code that a
  * fault can interrupt, and then reruns it with one fault at each.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkSignal } from '../../../base/waiting/index.js';
-import { faultsAt, isCallPhase, type FaultPhase, type PointFault } from './fault-points.js';
-import { nameOf, ScenarioRunner, type RunResult, type Visit } from './scenario-runner.js';
-import { onTestTimeout } from './test-timeout.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkSignal } from '../../../base/waiting/index.ts';
+import { faultsAt, isCallPhase, type FaultPhase, type PointFault } from './fault-points.ts';
+import { nameOf, ScenarioRunner, type RunResult, type Visit } from './scenario-runner.ts';
+import { onTestTimeout } from './test-timeout.ts';
 
 /** Options of {@link exploreFaults}. */
 export interface ExploreFaultsOptions {

@@ -1,8 +1,8 @@
 import { isAsyncFunction, isGeneratorFunction, isPromise } from 'node:util/types';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { sleepInBackground } from '../../../base/waiting/index.js';
-import type { FaultPoint } from './fault-points.js';
-import { processes, type SimulatedProcess } from './process.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { sleepInBackground } from '../../../base/waiting/index.ts';
+import type { FaultPoint } from './fault-points.ts';
+import { processes, type SimulatedProcess } from './process.ts';
 
 /** How long a fake's response takes, in virtual milliseconds, so that the calls of different processes interleave. */
 const RESPONSE_MS = 10;

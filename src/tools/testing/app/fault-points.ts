@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { evictOldest } from '../../../base/collections/evict.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Activity } from '../../../base/waiting/simulated.js';
-import { captureStack, type Origin } from './origin.js';
-import type { SimulatedProcess } from './process.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Activity } from '../../../base/waiting/simulated.ts';
+import { captureStack, type Origin } from './origin.ts';
+import type { SimulatedProcess } from './process.ts';
 
 /** The phase of the user's code in which a fault can be injected. */
 export type FaultPhase = 'start' | 'timer' | 'write' | 'committed' | 'end' | 'before' | 'after';

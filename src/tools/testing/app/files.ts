@@ -1,4 +1,4 @@
-import { memorySegmentFiles, type SegmentFiles } from '../../../services/stream/embedded/files.js';
+import { memorySegmentFiles, type SegmentFiles } from '../../../services/stream/embedded/files.ts';
 
 /** A write that is not durable yet, and the bytes that it replaced. */
 interface UnsyncedWrite {

@@ -4,15 +4,15 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers';
 import promises from 'node:timers/promises';
-import type { Cancel } from '../../../base/core/clock.js';
-import { systemClock } from '../../../base/core/system.js';
-import { virtualizeWork } from './virtualize.js';
-import { trackFill, resetIdPackages } from './id-packages.js';
-import { processes, type SimulatedProcess } from './process.js';
-import { detectRealIo } from './real-io.js';
-import { Replacements } from './replace.js';
-import { delayOf, IMMEDIATE_MS, sleep, ticks, timeoutSignal, VirtualTimer, type SleepOptions } from './timers.js';
-import type { AppWorld } from './world.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { virtualizeWork } from './virtualize.ts';
+import { trackFill, resetIdPackages } from './id-packages.ts';
+import { processes, type SimulatedProcess } from './process.ts';
+import { detectRealIo } from './real-io.ts';
+import { Replacements } from './replace.ts';
+import { delayOf, IMMEDIATE_MS, sleep, ticks, timeoutSignal, VirtualTimer, type SleepOptions } from './timers.ts';
+import type { AppWorld } from './world.ts';
 
 type PlatformFunction = (...args: unknown[]) => unknown;
 

@@ -1,8 +1,8 @@
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { crc32 } from '../../../base/core/crc32.js';
-import { isError } from '../../../base/core/reason.js';
-import type { FaultPoints } from './fault-points.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { isError } from '../../../base/core/reason.ts';
+import type { FaultPoints } from './fault-points.ts';
 
 /** The maximum number of events in the log. */
 const MAX_EVENTS = 1000;

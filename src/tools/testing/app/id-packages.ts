@@ -3,8 +3,8 @@
 // run with the same seed would get different ids.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import type { Replacements } from './replace.js';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import type { Replacements } from './replace.ts';
 
 /**
  * nanoid and uuid prefetch random bytes into a buffer, the pool. A buffer below this size holds the bytes of a single

@@ -2,28 +2,28 @@
  * Starts, crashes, freezes and restarts one member of a simulated app. The `world` is the simulated environment (clock,
  * network and trace) that all members share, and the `program` is the user's code that runs in each.
  */
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkFunction, checkNumber, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { Transport } from '../../../base/core/transport.js';
-import { deferred, sleepInBackground, unlessAborted, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
-import { MemoryStore } from '../../../io/storage/memory.js';
-import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import type { RunningApp, AppEngine, AppSettings } from '../../../services/app/app.js';
-import { openAppReplica } from '../../../services/app/embedded/member.js';
-import { SlowJournal } from '../state/disk.js';
-import type { Member } from '../state/members.js';
-import { checkDefinition } from '../state/options.js';
-import { createSimulatedApp, createAppSettings } from './apps.js';
-import { tearingFiles, type TearingFiles } from './files.js';
-import type { Origin } from './origin.js';
-import { SimulatedProcess } from './process.js';
-import type { TestAppOptions, TestHost, TestProgram } from './test-app.js';
-import type { AppWorld } from './world.js';
-import { observeWrites } from './writes.js';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkFunction, checkNumber, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { Transport } from '../../../base/core/transport.ts';
+import { deferred, sleepInBackground, unlessAborted, waitAtMost, type Deferred } from '../../../base/waiting/index.ts';
+import { MemoryStore } from '../../../io/storage/memory.ts';
+import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import type { RunningApp, AppEngine, AppSettings } from '../../../services/app/app.ts';
+import { openAppReplica } from '../../../services/app/embedded/member.ts';
+import { SlowJournal } from '../state/disk.ts';
+import type { Member } from '../state/members.ts';
+import { checkDefinition } from '../state/options.ts';
+import { createSimulatedApp, createAppSettings } from './apps.ts';
+import { tearingFiles, type TearingFiles } from './files.ts';
+import type { Origin } from './origin.ts';
+import { SimulatedProcess } from './process.ts';
+import type { TestAppOptions, TestHost, TestProgram } from './test-app.ts';
+import type { AppWorld } from './world.ts';
+import { observeWrites } from './writes.ts';
 
 /** The options of a test app that only members take. */
 export const MEMBER_KEYS =

@@ -1,5 +1,5 @@
 /** Finds the line of the user's code at which a fault struck. */
-import type { FaultPoint } from './fault-points.js';
+import type { FaultPoint } from './fault-points.ts';
 
 /** Stacks that may contain the line that made a call. They are formatted only for an injected fault. */
 export type Origin = Error[];

@@ -3,13 +3,13 @@
  * simulated environment, the `world`.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { evictOldest } from '../../../base/collections/evict.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Channel, Transport } from '../../../base/core/transport.js';
-import type { SimulatedClock } from '../../../base/waiting/simulated.js';
-import { UNSKIPPED_MS } from './recovery.js';
-import type { AppWorld } from './world.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Channel, Transport } from '../../../base/core/transport.ts';
+import type { SimulatedClock } from '../../../base/waiting/simulated.ts';
+import { UNSKIPPED_MS } from './recovery.ts';
+import type { AppWorld } from './world.ts';
 
 /** Tracks which simulated process the running code belongs to. */
 export const processes = new AsyncLocalStorage<SimulatedProcess>();

@@ -1,10 +1,10 @@
 import { createHook } from 'node:async_hooks';
 import { Socket } from 'node:net';
-import { QuorateError } from '../../../base/core/errors.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { virtualizeImmediate, virtualizeRequest, virtualizeTimeout } from './virtualize.js';
-import { processes } from './process.js';
-import type { Replacements } from './replace.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { virtualizeImmediate, virtualizeRequest, virtualizeTimeout } from './virtualize.ts';
+import { processes } from './process.ts';
+import type { Replacements } from './replace.ts';
 
 const USE_A_FAKE = 'pass a fake to your code instead';
 

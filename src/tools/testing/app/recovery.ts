@@ -2,11 +2,11 @@
  * Computes how long a simulated app needs to recover from an injected fault, from the leases and retries that its
  * components declare. Most of a long recovery is skipped as idle time.
  */
-import { isTemporary } from '../../../base/core/error-meaning.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { causesOf } from '../../../base/core/reason.js';
-import type { Timeline } from '../state/timeline.js';
-import type { SimulatedProcess } from './process.js';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { causesOf } from '../../../base/core/reason.ts';
+import type { Timeline } from '../state/timeline.ts';
+import type { SimulatedProcess } from './process.ts';
 
 /**
  * The shortest freeze and the shortest recovery. The app cannot declare the timeouts in the user's own code, and this

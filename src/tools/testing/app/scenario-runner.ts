@@ -1,10 +1,10 @@
 /** Runs the scenario of `exploreFaults`, with one fault or none. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { warn } from '../../../base/core/report.js';
-import type { FaultPlan } from './event-faults.js';
-import type { FaultPoint, PointFault } from './fault-points.js';
-import { MIN_FAULT_MS, type IsUsualRetry, type RecoverySettings } from './recovery.js';
-import type { AppWorld } from './world.js';
+import { warn } from '../../../base/core/report.ts';
+import type { FaultPlan } from './event-faults.ts';
+import type { FaultPoint, PointFault } from './fault-points.ts';
+import { MIN_FAULT_MS, type IsUsualRetry, type RecoverySettings } from './recovery.ts';
+import type { AppWorld } from './world.ts';
 
 /** One occurrence of a fault point in a run. */
 export interface Visit extends Pick<FaultPoint, 'label' | 'phase' | 'faults'> {

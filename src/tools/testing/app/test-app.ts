@@ -1,13 +1,13 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Transport } from '../../../base/core/transport.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import type { App, RunningApp, AppSettings } from '../../../services/app/app.js';
-import type { MemberSettings } from '../../../services/app/embedded/member.js';
-import type { FaultOptions } from '../state/faults.js';
-import type { Disturbances } from '../state/network.js';
-import type { TestClusterOptions } from '../state/options.js';
-import type { TestCluster } from '../state/test-cluster.js';
-import type { TestTime } from '../state/test-time.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Transport } from '../../../base/core/transport.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import type { App, RunningApp, AppSettings } from '../../../services/app/app.ts';
+import type { MemberSettings } from '../../../services/app/embedded/member.ts';
+import type { FaultOptions } from '../state/faults.ts';
+import type { Disturbances } from '../state/network.ts';
+import type { TestClusterOptions } from '../state/options.ts';
+import type { TestCluster } from '../state/test-cluster.ts';
+import type { TestTime } from '../state/test-time.ts';
 
 /** A member or a client on the simulated network. */
 export interface TestHost {

@@ -1,6 +1,6 @@
 import { executionAsyncResource } from 'node:async_hooks';
-import type { Cancel } from '../../../base/core/clock.js';
-import { onAbort } from '../../../base/waiting/index.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { onAbort } from '../../../base/waiting/index.ts';
 
 interface VitestTask {
   readonly context?: { readonly signal?: AbortSignal };

@@ -1,9 +1,9 @@
 /** Implementations of the Node.js timer APIs that run on a simulated process's virtual clock. */
 import { AsyncResource } from 'node:async_hooks';
-import type { Cancel } from '../../../base/core/clock.js';
-import { checkFunction } from '../../../base/core/options.js';
-import { onAbort } from '../../../base/waiting/index.js';
-import type { SimulatedProcess } from './process.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { checkFunction } from '../../../base/core/options.ts';
+import { onAbort } from '../../../base/waiting/index.ts';
+import type { SimulatedProcess } from './process.ts';
 
 /**
  * The virtual delay of `setImmediate`. It is above zero, so that virtual time still advances during an endless chain of

@@ -1,10 +1,10 @@
 /* eslint-disable no-restricted-syntax -- this file takes over real timers */
 import { AsyncResource } from 'node:async_hooks';
 import timers from 'node:timers';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { deferred } from '../../../base/waiting/index.js';
-import type { SimulatedProcess } from './process.js';
-import { delayOf, IMMEDIATE_MS, VirtualTimer } from './timers.js';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { deferred } from '../../../base/waiting/index.ts';
+import type { SimulatedProcess } from './process.ts';
+import { delayOf, IMMEDIATE_MS, VirtualTimer } from './timers.ts';
 
 const { clearTimeout: clearRealTimeout, clearImmediate: clearRealImmediate } = timers;
 

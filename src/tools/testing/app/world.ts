@@ -2,22 +2,22 @@
  * The environment ("world") of a simulated app: the virtual clock, network, trace and failure state that its processes
  * share. The inherited `driver` advances the clock while the test waits for something.
  */
-import type { Cancel } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, warn, type Report } from '../../../base/core/report.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { deferred } from '../../../base/waiting/index.js';
-import type { App } from '../../../services/app/app.js';
-import type { Settings } from '../state/options.js';
-import { World } from '../state/world.js';
-import type { SharedSession } from './database/session.js';
-import type { ExplorationRun } from './scenario-runner.js';
-import { FaultPoints } from './fault-points.js';
-import { History } from './history.js';
-import { processes, SimulatedProcess } from './process.js';
-import { Recovery } from './recovery.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { reporter, warn, type Report } from '../../../base/core/report.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { deferred } from '../../../base/waiting/index.ts';
+import type { App } from '../../../services/app/app.ts';
+import type { Settings } from '../state/options.ts';
+import { World } from '../state/world.ts';
+import type { SharedSession } from './database/session.ts';
+import type { ExplorationRun } from './scenario-runner.ts';
+import { FaultPoints } from './fault-points.ts';
+import { History } from './history.ts';
+import { processes, SimulatedProcess } from './process.ts';
+import { Recovery } from './recovery.ts';
 
 /** How long the virtual clock keeps running after the test calls a member's app directly, in milliseconds. */
 const DIRECT_CALL_MS = 100;

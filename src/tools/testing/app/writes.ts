@@ -1,6 +1,6 @@
-import type { AnyState } from '../../../replication/state/define.js';
-import type { App } from '../../../services/app/app.js';
-import { processes, type SimulatedProcess } from './process.js';
+import type { AnyState } from '../../../replication/state/define.ts';
+import type { App } from '../../../services/app/app.ts';
+import { processes, type SimulatedProcess } from './process.ts';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 

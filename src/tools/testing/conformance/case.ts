@@ -1,7 +1,7 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { systemClock } from '../../../base/core/system.js';
-import { waitAtMost } from '../../../base/waiting/index.js';
-import { findDifference, show } from '../compare.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { waitAtMost } from '../../../base/waiting/index.ts';
+import { findDifference, show } from '../compare.ts';
 
 /**
  * One test of a conformance kit. `run` resolves if the implementation passes, and rejects with a

@@ -1,9 +1,9 @@
-import type { Clock } from '../../../base/core/clock.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Channel } from '../../../base/core/transport.js';
-import { onDeadline } from '../../../base/waiting/index.js';
-import { show } from '../compare.js';
-import { ConformanceError } from './case.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Channel } from '../../../base/core/transport.ts';
+import { onDeadline } from '../../../base/waiting/index.ts';
+import { show } from '../compare.ts';
+import { ConformanceError } from './case.ts';
 
 /** How long a case waits for an expected event. */
 export interface CaseWaitLimit {

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { runWithTimeout, assert, assertEqual, described, type ConformanceCase } from './case.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { runWithTimeout, assert, assertEqual, described, type ConformanceCase } from './case.ts';
 
 /** How {@link clockCases} makes clocks. */
 export interface ClockSetup {

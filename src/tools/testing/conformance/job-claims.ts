@@ -1,5 +1,5 @@
-import { assert, assertEqual, described, type ConformanceCase } from './case.js';
-import { assertFields, HOUR, idsOf, numberedIds, SHORT_MS, type JobTest } from './job-fixture.js';
+import { assert, assertEqual, described, type ConformanceCase } from './case.ts';
+import { assertFields, HOUR, idsOf, numberedIds, SHORT_MS, type JobTest } from './job-fixture.ts';
 
 /**
  * Conformance cases for how a job engine hands jobs to workers (claims) and records their results (settlements): order,

@@ -1,5 +1,5 @@
-import { MAX_BATCH, MAX_TEXT_BYTES, type ChildOutcome, type NewJob } from '../../../services/jobs/engine.js';
-import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.js';
+import { MAX_BATCH, MAX_TEXT_BYTES, type ChildOutcome, type NewJob } from '../../../services/jobs/engine.ts';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
 import {
   assertFields,
   HOUR,
@@ -8,7 +8,7 @@ import {
   type JobDrafts,
   type JobFixture,
   type JobTest,
-} from './job-fixture.js';
+} from './job-fixture.ts';
 
 /**
  * Conformance cases for adding jobs to a job engine and reading them back. In each case, `f` is the `JobFixture`, and

@@ -1,18 +1,18 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { checkClock, systemRandomId } from '../../../base/core/system.js';
-import type { JobEngine } from '../../../services/jobs/engine.js';
-import { skippableCase, type ConformanceCase } from './case.js';
-import { JobFixture, type JobEnginePlace, type JobTest } from './job-fixture.js';
-import { claimCases } from './job-claims.js';
-import { dataCases } from './job-data.js';
-import { featureCases } from './job-features.js';
-import { handlerCases } from './job-handlers.js';
-import { modelCases } from './job-model.js';
-import { operatingCases } from './job-operating.js';
-import { raceCases } from './job-races.js';
-import { repeatCases } from './job-repeats.js';
-import { roundTripCases } from './job-round-trips.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { checkClock, systemRandomId } from '../../../base/core/system.ts';
+import type { JobEngine } from '../../../services/jobs/engine.ts';
+import { skippableCase, type ConformanceCase } from './case.ts';
+import { JobFixture, type JobEnginePlace, type JobTest } from './job-fixture.ts';
+import { claimCases } from './job-claims.ts';
+import { dataCases } from './job-data.ts';
+import { featureCases } from './job-features.ts';
+import { handlerCases } from './job-handlers.ts';
+import { modelCases } from './job-model.ts';
+import { operatingCases } from './job-operating.ts';
+import { raceCases } from './job-races.ts';
+import { repeatCases } from './job-repeats.ts';
+import { roundTripCases } from './job-round-trips.ts';
 
 /** How {@link jobEngineCases} makes engines. */
 export interface JobEngineSetup {

@@ -1,5 +1,5 @@
-import { CANCELLED_OUTCOME, type JobEngine, type UpsertedJob } from '../../../services/jobs/engine.js';
-import { assert, rejects, assertEqual, skipUnless, described, type ConformanceCase } from './case.js';
+import { CANCELLED_OUTCOME, type JobEngine, type UpsertedJob } from '../../../services/jobs/engine.ts';
+import { assert, rejects, assertEqual, skipUnless, described, type ConformanceCase } from './case.ts';
 import {
   assertFields,
   HOUR,
@@ -10,7 +10,7 @@ import {
   type ClaimedTestJob,
   type JobFixture,
   type JobTest,
-} from './job-fixture.js';
+} from './job-fixture.ts';
 
 /** Creates a case for an optional engine method. The case is skipped if the engine lacks the method. */
 type FeatureTest = (

@@ -1,6 +1,6 @@
 /** The fixture and helpers that the conformance cases for job engines share. */
-import type { Clock } from '../../../base/core/clock.js';
-import { sleep } from '../../../base/waiting/index.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { sleep } from '../../../base/waiting/index.ts';
 import type {
   Claim,
   Claimed,
@@ -10,8 +10,8 @@ import type {
   NewJob,
   Settlement,
   StoredJob,
-} from '../../../services/jobs/engine.js';
-import { assert, assertEqual, type ConformanceCase } from './case.js';
+} from '../../../services/jobs/engine.ts';
+import { assert, assertEqual, type ConformanceCase } from './case.ts';
 
 /** The storage that all engines of one case share. It may hold other queues. */
 export interface JobEnginePlace {

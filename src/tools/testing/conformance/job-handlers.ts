@@ -1,10 +1,10 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { systemClock } from '../../../base/core/system.js';
-import { sleep } from '../../../base/waiting/index.js';
-import { Jobs } from '../../../services/jobs/jobs.js';
-import type { Job } from '../../../services/jobs/run.js';
-import { assertEqual, type ConformanceCase } from './case.js';
-import { HOUR, SHORT_MS, type JobTest } from './job-fixture.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { sleep } from '../../../base/waiting/index.ts';
+import { Jobs } from '../../../services/jobs/jobs.ts';
+import type { Job } from '../../../services/jobs/run.ts';
+import { assertEqual, type ConformanceCase } from './case.ts';
+import { HOUR, SHORT_MS, type JobTest } from './job-fixture.ts';
 
 /**
  * Job handlers that exceed their timeout in different ways. The name of each handler is also the key of the jobs that

@@ -2,10 +2,10 @@
  * Model-based cases: compares an engine with a model of a queue over random calls. Delays and leases expire either at
  * once or never.
  */
-import { seededRandom } from '../../../base/core/random.js';
-import type { CancelMode, ChildOutcome, JobLimits, JobState, NewJob } from '../../../services/jobs/engine.js';
-import { assert, assertEqual, type ConformanceCase } from './case.js';
-import { assertFields, HOUR, idsOf, type ClaimedTestJob, type JobFixture, type JobTest } from './job-fixture.js';
+import { seededRandom } from '../../../base/core/random.ts';
+import type { CancelMode, ChildOutcome, JobLimits, JobState, NewJob } from '../../../services/jobs/engine.ts';
+import { assert, assertEqual, type ConformanceCase } from './case.ts';
+import { assertFields, HOUR, idsOf, type ClaimedTestJob, type JobFixture, type JobTest } from './job-fixture.ts';
 
 const STEPS = 120;
 const KEYS = [null, 'a', 'a', 'A', 'a/b'];

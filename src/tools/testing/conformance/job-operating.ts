@@ -1,7 +1,7 @@
-import type { JobEngine, NewJob } from '../../../services/jobs/engine.js';
-import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.js';
-import { assertFields, HOUR, idsOf, numberedIds, SHORT_MS, type JobFixture, type JobTest } from './job-fixture.js';
-import { parent } from './job-data.js';
+import type { JobEngine, NewJob } from '../../../services/jobs/engine.ts';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
+import { assertFields, HOUR, idsOf, numberedIds, SHORT_MS, type JobFixture, type JobTest } from './job-fixture.ts';
+import { parent } from './job-data.ts';
 
 /**
  * Conformance cases for a job engine's operator queries and actions, schedules, watches and closing. In each case, `f`

@@ -1,6 +1,6 @@
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { JobEngine, JobLimits } from '../../../services/jobs/engine.js';
-import { assert, assertEqual, described, type ConformanceCase } from './case.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { JobEngine, JobLimits } from '../../../services/jobs/engine.ts';
+import { assert, assertEqual, described, type ConformanceCase } from './case.ts';
 import {
   assertFields,
   HOUR,
@@ -9,8 +9,8 @@ import {
   type ClaimedTestJob,
   type JobFixture,
   type JobTest,
-} from './job-fixture.js';
-import { parent } from './job-data.js';
+} from './job-fixture.ts';
+import { parent } from './job-data.ts';
 
 /**
  * Conformance cases for concurrent calls from two job engines (`f.engine` and `f.other`) that share one storage.

@@ -1,6 +1,6 @@
-import { rejects, assertEqual, described, type ConformanceCase } from './case.js';
-import { assertFields, HOUR, SHORT_MS, type JobTest } from './job-fixture.js';
-import { parent } from './job-data.js';
+import { rejects, assertEqual, described, type ConformanceCase } from './case.ts';
+import { assertFields, HOUR, SHORT_MS, type JobTest } from './job-fixture.ts';
+import { parent } from './job-data.ts';
 
 /**
  * Conformance cases for job engines: priorities and limits still apply when a job is retried, and queues do not affect

@@ -2,10 +2,10 @@
  * Cases for engines with the capabilities `roundTrips` and `keepsRunAt`, which promise that actions are reversible: after
  * a cancel and a retry, for example, jobs keep their original order and due times.
  */
-import type { JobEngine } from '../../../services/jobs/engine.js';
-import { assertEqual, skipUnless, described, type ConformanceCase } from './case.js';
-import { HOUR, numberedIds, type JobFixture, type JobTest } from './job-fixture.js';
-import { parent } from './job-data.js';
+import type { JobEngine } from '../../../services/jobs/engine.ts';
+import { assertEqual, skipUnless, described, type ConformanceCase } from './case.ts';
+import { HOUR, numberedIds, type JobFixture, type JobTest } from './job-fixture.ts';
+import { parent } from './job-data.ts';
 
 type RoundTripTest = (
   name: string,

@@ -1,6 +1,6 @@
-import type { JournalRecord } from '../../../base/core/journal.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.js';
+import type { JournalRecord } from '../../../base/core/journal.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
 import {
   entries,
   entry,
@@ -10,7 +10,7 @@ import {
   chunksOf,
   decodeText,
   type JournalTest,
-} from './journal-fixture.js';
+} from './journal-fixture.ts';
 
 /**
  * Conformance cases for appending, overwriting and rejecting journal records. Expected records are written as group,

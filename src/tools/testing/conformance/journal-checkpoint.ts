@@ -1,5 +1,5 @@
-import type { CheckpointOptions, Journal } from '../../../base/core/journal.js';
-import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.js';
+import type { CheckpointOptions, Journal } from '../../../base/core/journal.ts';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
 import {
   entries,
   entry,
@@ -12,7 +12,7 @@ import {
   decodeText,
   type JournalFixture,
   type JournalTest,
-} from './journal-fixture.js';
+} from './journal-fixture.ts';
 
 /**
  * Cases for writing and reading checkpoints (snapshots of a group's state). A checkpoint replaces the group's log

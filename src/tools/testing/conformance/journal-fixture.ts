@@ -1,7 +1,7 @@
 /** The fixture and helpers that the conformance cases for journals (write-ahead logs) share. */
-import type { Journal, JournalRecord, ReplayItem } from '../../../base/core/journal.js';
-import { decoder, encoder } from '../../../base/core/utf8.js';
-import { assert, type ConformanceCase } from './case.js';
+import type { Journal, JournalRecord, ReplayItem } from '../../../base/core/journal.ts';
+import { decoder, encoder } from '../../../base/core/utf8.ts';
+import { assert, type ConformanceCase } from './case.ts';
 
 /** How {@link journalCases} makes journals. */
 export interface JournalSetup {

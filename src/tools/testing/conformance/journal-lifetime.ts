@@ -1,6 +1,6 @@
-import type { Journal } from '../../../base/core/journal.js';
-import { findDifference, show } from '../compare.js';
-import { ConformanceError, assert, rejects, assertEqual, described, type ConformanceCase } from './case.js';
+import type { Journal } from '../../../base/core/journal.ts';
+import { findDifference, show } from '../compare.ts';
+import { ConformanceError, assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
 import {
   entries,
   entry,
@@ -12,7 +12,7 @@ import {
   type JournalFixture,
   type JournalSupports,
   type JournalTest,
-} from './journal-fixture.js';
+} from './journal-fixture.ts';
 
 /**
  * Conformance cases for closing a journal, reopening it, opening it twice, and power loss.

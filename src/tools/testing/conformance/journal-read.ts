@@ -1,5 +1,5 @@
-import type { Journal, ReplayItem, ReplayOptions } from '../../../base/core/journal.js';
-import { rejects, assertEqual, described, type ConformanceCase } from './case.js';
+import type { Journal, ReplayItem, ReplayOptions } from '../../../base/core/journal.ts';
+import { rejects, assertEqual, described, type ConformanceCase } from './case.ts';
 import {
   entries,
   entry,
@@ -10,7 +10,7 @@ import {
   chunksOf,
   type JournalFixture,
   type JournalTest,
-} from './journal-fixture.js';
+} from './journal-fixture.ts';
 
 /**
  * Conformance cases for a journal's `read` and `replay`.

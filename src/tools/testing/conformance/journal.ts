@@ -1,11 +1,11 @@
 /** The journal conformance suite. Each case gets empty storage from `setup.place()`. */
-import { checkNumber } from '../../../base/core/options.js';
-import { runWithTimeout, type ConformanceCase } from './case.js';
-import { appendCases } from './journal-append.js';
-import { JournalFixture, type JournalSetup, type JournalSupports, type JournalTest } from './journal-fixture.js';
-import { checkpointCases } from './journal-checkpoint.js';
-import { lifetimeCases } from './journal-lifetime.js';
-import { readCases } from './journal-read.js';
+import { checkNumber } from '../../../base/core/options.ts';
+import { runWithTimeout, type ConformanceCase } from './case.ts';
+import { appendCases } from './journal-append.ts';
+import { JournalFixture, type JournalSetup, type JournalSupports, type JournalTest } from './journal-fixture.ts';
+import { checkpointCases } from './journal-checkpoint.ts';
+import { lifetimeCases } from './journal-lifetime.ts';
+import { readCases } from './journal-read.ts';
 
 /**
  * Returns the conformance cases that every `Journal` must pass, for any test runner. They use no platform APIs and wait

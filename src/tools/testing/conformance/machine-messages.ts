@@ -2,11 +2,11 @@
  * Conformance cases for a protocol's message parser: it must accept every message that the protocol sends, and never
  * throw on corrupted input.
  */
-import { isBytes } from '../../../base/core/bytes.js';
-import { findDifference } from '../compare.js';
-import { assert, assertEqual, type ConformanceCase } from './case.js';
-import { recordRun, type MachineSetup } from './machine-run.js';
-import { UNENCODABLE_VALUES, messageValues } from './values.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { findDifference } from '../compare.ts';
+import { assert, assertEqual, type ConformanceCase } from './case.ts';
+import { recordRun, type MachineSetup } from './machine-run.ts';
+import { UNENCODABLE_VALUES, messageValues } from './values.ts';
 
 /** The maximum messages checked per run, because each yields dozens of corrupted variants. */
 const MAX_MESSAGES = 50;

@@ -2,12 +2,12 @@
  * Conformance cases for a protocol's state machine (`Machine`), which must be deterministic and do no I/O. Each case
  * checks one property of a recorded random run. A `wake` input is the timer that the machine requests through `wakeAt`.
  */
-import { checkNumber } from '../../../base/core/options.js';
-import { findDifference } from '../compare.js';
-import { ConformanceError, assert, assertEqual, described, type ConformanceCase } from './case.js';
-import { parsingCases } from './machine-messages.js';
-import { recordRun, takeAll, type MachineSetup, type RecordedRun, type RecordedStep } from './machine-run.js';
-import { checkPlain, freezeDeep } from './plain.js';
+import { checkNumber } from '../../../base/core/options.ts';
+import { findDifference } from '../compare.ts';
+import { ConformanceError, assert, assertEqual, described, type ConformanceCase } from './case.ts';
+import { parsingCases } from './machine-messages.ts';
+import { recordRun, takeAll, type MachineSetup, type RecordedRun, type RecordedStep } from './machine-run.ts';
+import { checkPlain, freezeDeep } from './plain.ts';
 
 /** What a machine guarantees. Selects the cases that {@link machineCases} returns. */
 export interface MachineSupports {

@@ -1,6 +1,6 @@
-import { isBytes } from '../../../base/core/bytes.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { ConformanceError } from './case.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { ConformanceError } from './case.ts';
 
 /**
  * Asserts that the value is plain data.

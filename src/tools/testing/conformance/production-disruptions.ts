@@ -2,17 +2,17 @@
  * Checks that a coordination store keeps its guarantees while a server fails. A "place" is the set of servers that one
  * test case runs against.
  */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { systemClock } from '../../../base/core/system.js';
-import { waitAtMost } from '../../../base/waiting/index.js';
-import { Fence } from '../../../services/coordination/recipes/fence.js';
-import type { Grant } from '../../../services/coordination/recipes/grant.js';
-import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.js';
-import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { retryCall } from '../../../services/coordination/waits.js';
-import { assert } from './case.js';
-import { createMutex, IGNORE } from './production-recipes.js';
-import { formatEntries, type WatchRecorder, type StoreFixture, type StorePlace } from './store-fixture.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { waitAtMost } from '../../../base/waiting/index.ts';
+import { Fence } from '../../../services/coordination/recipes/fence.ts';
+import type { Grant } from '../../../services/coordination/recipes/grant.ts';
+import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.ts';
+import type { CoordinationStore } from '../../../services/coordination/store.ts';
+import { retryCall } from '../../../services/coordination/waits.ts';
+import { assert } from './case.ts';
+import { createMutex, IGNORE } from './production-recipes.ts';
+import { formatEntries, type WatchRecorder, type StoreFixture, type StorePlace } from './store-fixture.ts';
 
 /**
  * The servers of a case that injects a failure. Clients from `open` connect to a server that keeps working, if there is

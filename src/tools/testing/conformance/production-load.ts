@@ -2,12 +2,12 @@
  * Load cases for a coordination store: locks and tasks must keep working at about the same cost in requests as the load
  * grows. A "place" is the storage that one test case runs against.
  */
-import { systemClock } from '../../../base/core/system.js';
-import { sleep } from '../../../base/waiting/index.js';
-import type { Grant } from '../../../services/coordination/recipes/grant.js';
-import { assert } from './case.js';
-import { createMutex, IGNORE, runTasks, createTasks } from './production-recipes.js';
-import type { StoreFixture, StorePlace } from './store-fixture.js';
+import { systemClock } from '../../../base/core/system.ts';
+import { sleep } from '../../../base/waiting/index.ts';
+import type { Grant } from '../../../services/coordination/recipes/grant.ts';
+import { assert } from './case.ts';
+import { createMutex, IGNORE, runTasks, createTasks } from './production-recipes.ts';
+import type { StoreFixture, StorePlace } from './store-fixture.ts';
 
 /** Storage that counts the requests of its clients. */
 export interface CountedPlace extends StorePlace {

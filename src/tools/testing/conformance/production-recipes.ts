@@ -2,13 +2,13 @@
  * Helpers that exercise a coordination store through its recipes (locks, id blocks and tasks), for the production
  * conformance cases.
  */
-import { deferred } from '../../../base/waiting/index.js';
-import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.js';
-import { Mutex } from '../../../services/coordination/recipes/mutex.js';
-import { Tasks } from '../../../services/coordination/recipes/tasks/tasks.js';
-import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { assert, assertEqual } from './case.js';
-import type { StoreFixture } from './store-fixture.js';
+import { deferred } from '../../../base/waiting/index.ts';
+import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.ts';
+import { Mutex } from '../../../services/coordination/recipes/mutex.ts';
+import { Tasks } from '../../../services/coordination/recipes/tasks/tasks.ts';
+import type { CoordinationStore } from '../../../services/coordination/store.ts';
+import { assert, assertEqual } from './case.ts';
+import type { StoreFixture } from './store-fixture.ts';
 
 /** A no-op for `onError` or `log`, because the cases cause failures on purpose. */
 export const IGNORE = (): void => {};

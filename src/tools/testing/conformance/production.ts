@@ -2,12 +2,12 @@
  * The conformance cases for a coordination store under production conditions. Each setup function starts the servers
  * for one case, and returns a handle to them (a "place").
  */
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { described, runWithTimeout, type ConformanceCase } from './case.js';
-import { checkDisruption, type DisruptedPlace } from './production-disruptions.js';
-import { checkHandoverCost, checkRenewalUnderLoad, checkTaskCost, type CountedPlace } from './production-load.js';
-import { runsRecipes } from './production-recipes.js';
-import { StoreFixture, type StorePlace, type StoreSetup } from './store-fixture.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { described, runWithTimeout, type ConformanceCase } from './case.ts';
+import { checkDisruption, type DisruptedPlace } from './production-disruptions.ts';
+import { checkHandoverCost, checkRenewalUnderLoad, checkTaskCost, type CountedPlace } from './production-load.ts';
+import { runsRecipes } from './production-recipes.ts';
+import { StoreFixture, type StorePlace, type StoreSetup } from './store-fixture.ts';
 
 /**
  * How {@link productionCases} gets its servers: give a function for each condition that applies to your engine. Each

@@ -1,7 +1,7 @@
-import { isQuorateError } from '../../../base/core/errors.js';
-import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { assert, rejects, assertEqual, skipUnless, described, type ConformanceCase } from './case.js';
-import { formatEntries, type StoreTest } from './store-fixture.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import type { CoordinationStore } from '../../../services/coordination/store.ts';
+import { assert, rejects, assertEqual, skipUnless, described, type ConformanceCase } from './case.ts';
+import { formatEntries, type StoreTest } from './store-fixture.ts';
 
 /** Keys that an engine might mistake for paths, patterns or escapes, in sorted order. */
 const EDGE_CASE_KEYS = [' ', '%2F', '*', '..', '/', '//', 'a', 'a b', 'a/', 'a/b', 'a>', 'é', '日本', '🐑'];

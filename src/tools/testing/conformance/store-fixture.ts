@@ -1,9 +1,9 @@
 /** The fixture that the conformance cases for coordination stores share. */
-import type { Clock } from '../../../base/core/clock.js';
-import { systemClock } from '../../../base/core/system.js';
-import type { Entry } from '../../../services/coordination/entry.js';
-import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.js';
-import { assert, type ConformanceCase } from './case.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import type { Entry } from '../../../services/coordination/entry.ts';
+import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.ts';
+import { assert, type ConformanceCase } from './case.ts';
 
 /** On the clock from `stoppedClock`, timers up to this long still fire, so that an engine can back off and retry. */
 const MAX_BACKOFF_MS = 50;

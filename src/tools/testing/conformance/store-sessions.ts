@@ -1,6 +1,6 @@
-import { systemClock } from '../../../base/core/system.js';
-import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.js';
-import type { StoreTest } from './store-fixture.js';
+import { systemClock } from '../../../base/core/system.ts';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
+import type { StoreTest } from './store-fixture.ts';
 
 /**
  * Conformance cases for a coordination store's sessions and the keys attached to them. A non-renewing client acts as

@@ -1,7 +1,7 @@
-import { seededRandom } from '../../../base/core/random.js';
-import type { WatchEvent } from '../../../services/coordination/store.js';
-import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.js';
-import type { StoreTest } from './store-fixture.js';
+import { seededRandom } from '../../../base/core/random.ts';
+import type { WatchEvent } from '../../../services/coordination/store.ts';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
+import type { StoreTest } from './store-fixture.ts';
 
 /** Conformance cases for watching the keys of a coordination store. */
 export function watchCases(test: StoreTest): ConformanceCase[] {

@@ -1,10 +1,10 @@
 /** The store conformance suite. Each case gets empty storage from `setup.place()`. */
-import { checkNumber } from '../../../base/core/options.js';
-import { skippableCase, type ConformanceCase } from './case.js';
-import { StoreFixture, type StoreSetup, type StoreTest } from './store-fixture.js';
-import { entryCases } from './store-entries.js';
-import { sessionCases } from './store-sessions.js';
-import { watchCases } from './store-watches.js';
+import { checkNumber } from '../../../base/core/options.ts';
+import { skippableCase, type ConformanceCase } from './case.ts';
+import { StoreFixture, type StoreSetup, type StoreTest } from './store-fixture.ts';
+import { entryCases } from './store-entries.ts';
+import { sessionCases } from './store-sessions.ts';
+import { watchCases } from './store-watches.ts';
 
 /**
  * Returns the conformance cases that every `CoordinationStore` must pass, for any test runner. They run on the system

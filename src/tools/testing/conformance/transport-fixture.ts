@@ -1,10 +1,10 @@
 /** The fixture that the conformance cases for transports share. */
-import type { Clock } from '../../../base/core/clock.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Transport } from '../../../base/core/transport.js';
-import { findDifference, show } from '../compare.js';
-import { ConformanceError, type ConformanceCase } from './case.js';
-import { ChannelRecorder, type CaseWaitLimit } from './channel-recorder.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Transport } from '../../../base/core/transport.ts';
+import { findDifference, show } from '../compare.ts';
+import { ConformanceError, type ConformanceCase } from './case.ts';
+import { ChannelRecorder, type CaseWaitLimit } from './channel-recorder.ts';
 
 /** How {@link transportCases} makes transports. */
 export interface TransportSetup {

@@ -1,5 +1,5 @@
-import { assert, assertEqual, described, type ConformanceCase } from './case.js';
-import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
+import { assert, assertEqual, described, type ConformanceCase } from './case.ts';
+import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.ts';
 
 /**
  * Conformance cases for peers that connect and disconnect, and for closing a transport. `atA` records the messages

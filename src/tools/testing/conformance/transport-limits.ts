@@ -2,9 +2,9 @@
  * Conformance cases for a transport's limits, dropped messages and counters. `atB` records the messages that arrive at
  * node `b`.
  */
-import { trySend, type PeerStatus, type Transport } from '../../../base/core/transport.js';
-import { assert, assertEqual, throws, described, type ConformanceCase } from './case.js';
-import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
+import { trySend, type PeerStatus, type Transport } from '../../../base/core/transport.ts';
+import { assert, assertEqual, throws, described, type ConformanceCase } from './case.ts';
+import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.ts';
 
 const QUEUED_MESSAGE_BYTES = 64 * 1024;
 

@@ -1,15 +1,15 @@
-import { checkNumber } from '../../../base/core/options.js';
-import { systemClock } from '../../../base/core/system.js';
-import { runWithTimeout, type ConformanceCase } from './case.js';
+import { checkNumber } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { runWithTimeout, type ConformanceCase } from './case.ts';
 import {
   TransportFixture,
   type TransportSetup,
   type TransportSupports,
   type TransportTest,
-} from './transport-fixture.js';
-import { deliveryCases } from './transport-delivery.js';
-import { lifetimeCases } from './transport-lifetime.js';
-import { limitCases } from './transport-limits.js';
+} from './transport-fixture.ts';
+import { deliveryCases } from './transport-delivery.ts';
+import { lifetimeCases } from './transport-lifetime.ts';
+import { limitCases } from './transport-limits.ts';
 
 /** An upper bound on the number of waits in a case, which sets the case's overall timeout. */
 const MAX_WAITS = 10;

@@ -1,6 +1,6 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { nextRandom, nextUint32, seedRandom, type RandomState } from '../../../base/core/random.js';
-import { regularTrace, type HeartbeatTrace } from './trace.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { nextRandom, nextUint32, seedRandom, type RandomState } from '../../../base/core/random.ts';
+import { regularTrace, type HeartbeatTrace } from './trace.ts';
 
 /** Options of {@link exponentialTrace}. */
 export interface ExponentialTraceOptions {

@@ -1,9 +1,9 @@
 /** Measures a failure detector's accuracy and detection time by replaying a heartbeat trace through it. */
-import { sum } from '../../../base/core/arithmetic.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { FailureDetector } from '../../../traffic/detector/failure-detector.js';
-import { arrivalOrder, type HeartbeatTrace } from './trace.js';
+import { sum } from '../../../base/core/arithmetic.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { FailureDetector } from '../../../traffic/detector/failure-detector.ts';
+import { arrivalOrder, type HeartbeatTrace } from './trace.ts';
 
 /** Options of {@link measureDetector}. */
 export interface MeasureDetectorOptions {

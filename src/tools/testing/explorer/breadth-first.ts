@@ -3,9 +3,9 @@
  * each successor to the shared buffer `space.successor`, and `space.within()` says whether it is within the model's
  * bounds.
  */
-import type { Budget } from './budget.js';
-import type { StateSpace } from './space.js';
-import { growArray, TupleTable } from './tuple-table.js';
+import type { Budget } from './budget.ts';
+import type { StateSpace } from './space.ts';
+import { growArray, TupleTable } from './tuple-table.ts';
 
 /** Called for each new state, which is in `space.successor`. `chain` returns the path to that state. */
 export type StateVisitor = (chain: () => readonly Uint32Array[]) => void;

@@ -1,7 +1,7 @@
 /** Enforces the model checker's limits on states, depth and time, and reports its progress. */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { ExploreOptions, ExploreProgress, StopReason } from './result.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { ExploreOptions, ExploreProgress, StopReason } from './result.ts';
 
 /**
  * The number of ticks (units of search work) between progress reports. If ticks are slow, reports come after fewer of

@@ -2,11 +2,11 @@
  * The model checker's depth-first search. A state is encoded as `space.width` 32-bit words. The state space writes each
  * successor to the shared buffer `space.successor`, and `space.within()` says whether it is within the model's bounds.
  */
-import type { SearchStats, StateVisitor } from './breadth-first.js';
-import type { Budget } from './budget.js';
-import { FingerprintSet } from './fingerprint-set.js';
-import type { ExploreProgress } from './result.js';
-import type { StateSpace } from './space.js';
+import type { SearchStats, StateVisitor } from './breadth-first.ts';
+import type { Budget } from './budget.ts';
+import { FingerprintSet } from './fingerprint-set.ts';
+import type { ExploreProgress } from './result.ts';
+import type { StateSpace } from './space.ts';
 
 /**
  * A stack frame of the depth-first search: an encoded state, its encoded successors concatenated in one array, and the

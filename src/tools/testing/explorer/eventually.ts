@@ -2,10 +2,10 @@
  * Checks the model checker's `eventually` (liveness) properties. States are encoded as arrays of 32-bit words, and a
  * `chain` is a path of such states.
  */
-import type { Budget } from './budget.js';
-import { Expander, nextSuccessor, type Frame } from './depth-first.js';
-import type { StateSpace } from './space.js';
-import { TupleTable } from './tuple-table.js';
+import type { Budget } from './budget.ts';
+import { Expander, nextSuccessor, type Frame } from './depth-first.ts';
+import type { StateSpace } from './space.ts';
+import { TupleTable } from './tuple-table.ts';
 
 /** A counterexample to a liveness property: a run that never reaches a state in which the property holds. */
 export interface LivenessViolation {

@@ -1,14 +1,14 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
-import { Budget } from './budget.js';
-import { MAX_COUNTS } from './counters.js';
-import { search } from './explore.js';
-import type { MachineModel, MachinesState } from './machine-model.js';
-import { MachineSpace } from './machine-space.js';
-import { propertiesOf } from './model.js';
-import { checkGroups } from './renamings.js';
-import type { ExploreOptions, ExploreResult } from './result.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNodeId } from '../../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { Budget } from './budget.ts';
+import { MAX_COUNTS } from './counters.ts';
+import { search } from './explore.ts';
+import type { MachineModel, MachinesState } from './machine-model.ts';
+import { MachineSpace } from './machine-space.ts';
+import { propertiesOf } from './model.ts';
+import { checkGroups } from './renamings.ts';
+import type { ExploreOptions, ExploreResult } from './result.ts';
 
 /**
  * Model checker for real machines: tries every order of events that a {@link MachineModel} allows, and checks its

@@ -1,14 +1,14 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkBoolean, checkList, checkNumber, checkOptions } from '../../../base/core/options.js';
-import { checkSynchronous } from '../simulation/settings.js';
-import { breadthFirst, type SearchStats, type StateVisitor } from './breadth-first.js';
-import { Budget } from './budget.js';
-import { depthFirst } from './depth-first.js';
-import { findLivenessViolation } from './eventually.js';
-import { ModelSpace } from './model-space.js';
-import { propertiesOf, type Model, type Property } from './model.js';
-import type { ExploreOptions, ExploreResult, PropertyResult } from './result.js';
-import type { StateSpace } from './space.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkBoolean, checkList, checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { checkSynchronous } from '../simulation/settings.ts';
+import { breadthFirst, type SearchStats, type StateVisitor } from './breadth-first.ts';
+import { Budget } from './budget.ts';
+import { depthFirst } from './depth-first.ts';
+import { findLivenessViolation } from './eventually.ts';
+import { ModelSpace } from './model-space.ts';
+import { propertiesOf, type Model, type Property } from './model.ts';
+import type { ExploreOptions, ExploreResult, PropertyResult } from './result.ts';
+import type { StateSpace } from './space.ts';
 
 /**
  * Model checker: visits every reachable state of a model, within its bounds, and checks its properties. A simulation

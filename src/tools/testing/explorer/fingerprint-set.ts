@@ -1,4 +1,4 @@
-import { hashWords } from './tuple-table.js';
+import { hashWords } from './tuple-table.ts';
 
 /**
  * The model checker's set of visited states, each encoded as a tuple of 32-bit words. It stores only a 64-bit hash of

@@ -1,6 +1,6 @@
-import { isMap, isSet } from '../../../base/core/realms.js';
-import { describePlain } from './plain.js';
-import type { Step } from './space.js';
+import { isMap, isSet } from '../../../base/core/realms.ts';
+import { describePlain } from './plain.ts';
+import type { Step } from './space.ts';
 
 /**
  * Formats a path as numbered lines: each action, and below it the changes that it made. For states that are objects,

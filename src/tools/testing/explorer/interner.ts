@@ -1,11 +1,11 @@
 /**
  * Interns the plain data in the model checker's states, so that a state can be stored and compared as a few integers.
  */
-import { isBytes } from '../../../base/core/bytes.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { isMap, isSet } from '../../../base/core/realms.js';
-import { TupleTable } from './tuple-table.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { isMap, isSet } from '../../../base/core/realms.ts';
+import { TupleTable } from './tuple-table.ts';
 
 /** Type tags, stored as the first word of a compound value's tuple. */
 const ARRAY = 0;

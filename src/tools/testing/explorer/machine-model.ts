@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Protocol } from '../cluster-model.js';
-import type { MachineSymmetry } from './machine-symmetry.js';
-import type { Properties } from './model.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Protocol } from '../cluster-model.ts';
+import type { MachineSymmetry } from './machine-symmetry.ts';
+import type { Properties } from './model.ts';
 
 /**
  * A bounded model of a cluster of real, unmodified machines, for {@link exploreMachines}. Each of these events is one

@@ -3,16 +3,16 @@
  * duplication, timers, peer up and down notices, disk writes, commands and crashes. An envelope is a message with its
  * sender and receiver.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { incrementCounter, countOf, type Counter } from './counters.js';
-import type { Envelope, ExploredNode, MachineModel, MachinesState } from './machine-model.js';
-import { Networks } from './network.js';
-import { NodeTable, type NodeInput, type StepOutcome } from './node-table.js';
-import { describePlain } from './plain.js';
-import { NodePermutations } from './renamings.js';
-import type { StateSpace, Step } from './space.js';
-import { SymmetryCheck } from './symmetry-check.js';
-import { TupleTable } from './tuple-table.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { incrementCounter, countOf, type Counter } from './counters.ts';
+import type { Envelope, ExploredNode, MachineModel, MachinesState } from './machine-model.ts';
+import { Networks } from './network.ts';
+import { NodeTable, type NodeInput, type StepOutcome } from './node-table.ts';
+import { describePlain } from './plain.ts';
+import { NodePermutations } from './renamings.ts';
+import type { StateSpace, Step } from './space.ts';
+import { SymmetryCheck } from './symmetry-check.ts';
+import { TupleTable } from './tuple-table.ts';
 
 /** Sentinel for a step that delivered no message. */
 const NO_ENVELOPE = 0xffff_ffff;

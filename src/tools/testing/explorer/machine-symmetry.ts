@@ -1,7 +1,7 @@
-import { isBytes } from '../../../base/core/bytes.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { isMap, isSet } from '../../../base/core/realms.js';
-import type { Envelope } from './machine-model.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { isMap, isSet } from '../../../base/core/realms.ts';
+import type { Envelope } from './machine-model.ts';
 
 /**
  * Renames nodes in plain data. It replaces every string that is a node id: in values, arrays, Sets, fields of objects,

@@ -1,14 +1,14 @@
 /**
  * Adapts a hand-written model to the model checker's search, which works on states encoded as arrays of 32-bit words.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import type { Budget } from './budget.js';
-import { compareValues } from './compare.js';
-import { Interner } from './interner.js';
-import type { Model } from './model.js';
-import type { StateSpace, Step } from './space.js';
-import { representative } from './symmetry.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import type { Budget } from './budget.ts';
+import { compareValues } from './compare.ts';
+import { Interner } from './interner.ts';
+import type { Model } from './model.ts';
+import type { StateSpace, Step } from './space.ts';
+import { representative } from './symmetry.ts';
 
 /**
  * The state space of a {@link Model}. A plain-object state is the tuple of its interned fields, and any other state is

@@ -1,6 +1,6 @@
-import { checkList, checkRecord } from '../../../base/core/options.js';
-import type { Predicates } from '../cluster-model.js';
-import type { Symmetry } from './symmetry.js';
+import { checkList, checkRecord } from '../../../base/core/options.ts';
+import type { Predicates } from '../cluster-model.ts';
+import type { Symmetry } from './symmetry.ts';
 
 /**
  * A hand-written model of a system: its initial states and the steps possible in each state. Use it for algorithms and

@@ -2,8 +2,8 @@
  * The model checker's representation of the messages in flight. Messages and whole network states are referred to by
  * numeric ids.
  */
-import type { NetworkModel } from './machine-model.js';
-import { TupleTable } from './tuple-table.js';
+import type { NetworkModel } from './machine-model.ts';
+import { TupleTable } from './tuple-table.ts';
 
 /**
  * Assigns an id to each distinct network state, which is the list of the ids of the messages in flight (envelopes). For

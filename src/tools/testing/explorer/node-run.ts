@@ -2,15 +2,15 @@
  * Executes one step of one node's protocol state machine for the model checker, and normalizes the resulting state.
  * Messages and outputs that must wait for a durable write are kept in the node's `held` list.
  */
-import { BaseMachine } from '../../../base/core/base-machine.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { NOTHING, type Input, type Machine } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { RandomState } from '../../../base/core/random.js';
-import { compareValues } from './compare.js';
-import type { Envelope, ExploredNode, MachineModel, NetworkModel } from './machine-model.js';
-import { clonePlain } from './plain.js';
-import { drawsTaken, IDLE_RANDOM } from './scripted-random.js';
+import { BaseMachine } from '../../../base/core/base-machine.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { NOTHING, type Input, type Machine } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { RandomState } from '../../../base/core/random.ts';
+import { compareValues } from './compare.ts';
+import type { Envelope, ExploredNode, MachineModel, NetworkModel } from './machine-model.ts';
+import { clonePlain } from './plain.ts';
+import { drawsTaken, IDLE_RANDOM } from './scripted-random.ts';
 
 /** The maximum rounds of effects after one input. Beyond this, the machine is considered to loop forever. */
 const MAX_TURNS = 1000;

@@ -2,15 +2,15 @@
  * The model checker's cache of node states and node steps. States, envelopes (messages with sender and receiver),
  * commands, timers and notices (peer up and down events) are all referred to by numeric ids.
  */
-import type { Input } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { findDifference } from '../compare.js';
-import { Interner } from './interner.js';
-import type { Envelope, ExploredNode, MachineModel } from './machine-model.js';
-import { armedTimers, makeDue, NodeRun, resetRandom, type NodeEvent } from './node-run.js';
-import { clonePlain } from './plain.js';
-import { scriptedRandom } from './scripted-random.js';
-import { TupleTable } from './tuple-table.js';
+import type { Input } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { findDifference } from '../compare.ts';
+import { Interner } from './interner.ts';
+import type { Envelope, ExploredNode, MachineModel } from './machine-model.ts';
+import { armedTimers, makeDue, NodeRun, resetRandom, type NodeEvent } from './node-run.ts';
+import { clonePlain } from './plain.ts';
+import { scriptedRandom } from './scripted-random.ts';
+import { TupleTable } from './tuple-table.ts';
 
 /**
  * An input for one step of a node. `store` makes the oldest pending writes durable, and a crash's `keep` is the number

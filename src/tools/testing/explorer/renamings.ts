@@ -2,13 +2,13 @@
  * Symmetry reduction for the model checker. A state is encoded as words: an interned id for each node, then the
  * network, the history and the counters.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Envelope, MachineModel } from './machine-model.js';
-import { createRename, type Rename } from './machine-symmetry.js';
-import type { Networks } from './network.js';
-import { normalizeEffects, type DeferredEffect } from './node-run.js';
-import type { NodeTable } from './node-table.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Envelope, MachineModel } from './machine-model.ts';
+import { createRename, type Rename } from './machine-symmetry.ts';
+import type { Networks } from './network.ts';
+import { normalizeEffects, type DeferredEffect } from './node-run.ts';
+import type { NodeTable } from './node-table.ts';
 
 /**
  * The maximum number of node id permutations (7!). With more, symmetry reduction would cost more time than it saves.

@@ -1,5 +1,5 @@
-import type { PropertyKind } from './model.js';
-import type { Step } from './space.js';
+import type { PropertyKind } from './model.ts';
+import type { Step } from './space.ts';
 
 /** Options of {@link explore} and {@link exploreMachines}. */
 export interface ExploreOptions {

@@ -2,9 +2,9 @@
  * Detects a wrong symmetry declaration, which would make the model checker merge states that behave differently. States
  * are encoded as arrays of words.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { formatPath } from './format-path.js';
-import type { StateSpace } from './space.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { formatPath } from './format-path.ts';
+import type { StateSpace } from './space.ts';
 
 /** The number of states at the start of a search that are all checked for symmetry. */
 const ALWAYS_CHECKED = 1000;

@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { compareValues } from './compare.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { compareValues } from './compare.ts';
 
 /**
  * Declares parts of a state interchangeable, so that states that differ only in the numbering of these parts are

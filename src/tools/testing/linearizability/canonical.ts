@@ -1,6 +1,6 @@
-import { isBytes } from '../../../base/core/bytes.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
 
 /**
  * Returns a canonical string for plain data: two values give the same string exactly if they are equal. Plain data is

@@ -3,12 +3,12 @@
  * for a valid sequential order. The searches share a step and memory budget, and take turns in slices; a search returns
  * `undecided` if its slice ended without a result.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { explain } from './explain.js';
-import type { History, HistoryOperation } from './history.js';
-import type { SequentialModel } from './model.js';
-import { Search, type LongestPrefix, type SearchOperation } from './search.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { explain } from './explain.ts';
+import type { History, HistoryOperation } from './history.ts';
+import type { SequentialModel } from './model.ts';
+import { Search, type LongestPrefix, type SearchOperation } from './search.ts';
 
 /** Options of {@link checkLinearizability}. */
 export interface LinearizabilityOptions {

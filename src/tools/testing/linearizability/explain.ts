@@ -1,6 +1,6 @@
 /** Finds the operation to blame in a history that is known not to be linearizable. */
-import type { SequentialModel } from './model.js';
-import { Search, type LongestPrefix, type SearchOperation } from './search.js';
+import type { SequentialModel } from './model.ts';
+import { Search, type LongestPrefix, type SearchOperation } from './search.ts';
 
 /** How many steps and how much memory an explanation may take. */
 export interface ExplanationBudget {

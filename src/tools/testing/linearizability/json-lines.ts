@@ -1,7 +1,7 @@
-import { InvalidOptionError, MalformedError } from '../../../base/core/errors.js';
-import { readText } from '../../../base/core/text.js';
-import type { HistoryOperation } from './history.js';
-import type { KeyValueInput, KeyValueOutput } from './models.js';
+import { InvalidOptionError, MalformedError } from '../../../base/core/errors.ts';
+import { readText } from '../../../base/core/text.ts';
+import type { HistoryOperation } from './history.ts';
+import type { KeyValueInput, KeyValueOutput } from './models.ts';
 
 /** An operation in the history of a key-value store. */
 export type KeyValueOperation = HistoryOperation<KeyValueInput, KeyValueOutput>;

@@ -2,9 +2,9 @@
  * Pruning hints ("hindsight") for the linearizability search of a key-value store, derived from the whole history
  * before the search starts.
  */
-import { canonicalText, isSame } from './canonical.js';
-import type { KeyValueInput, KeyValueOutput, KeyValueState } from './models.js';
-import type { Hindsight, HindsightOperation, SequentialModel } from './model.js';
+import { canonicalText, isSame } from './canonical.ts';
+import type { KeyValueInput, KeyValueOutput, KeyValueState } from './models.ts';
+import type { Hindsight, HindsightOperation, SequentialModel } from './model.ts';
 
 type Operation = HindsightOperation<KeyValueInput, KeyValueOutput>;
 

@@ -1,7 +1,7 @@
 /** Text labels for the operations in the timeline of a linearizability check. */
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { canonicalText } from './canonical.js';
-import type { HistoryOperation } from './history.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { canonicalText } from './canonical.ts';
+import type { HistoryOperation } from './history.ts';
 
 /** Describes an operation in a few words: `put "a" 1`, `read → 2`. */
 export type Describe<Input, Output> = (operation: HistoryOperation<Input, Output>) => string;

@@ -2,8 +2,8 @@
  * Computes the geometry of the timeline that visualises a linearizability check: one lane per process, and one bar per
  * operation.
  */
-import { groupBy } from '../../../base/collections/grouped.js';
-import type { HistoryOperation } from './history.js';
+import { groupBy } from '../../../base/collections/grouped.ts';
+import type { HistoryOperation } from './history.ts';
 
 /** An operation to draw. */
 export interface TimelineItem {

@@ -1,4 +1,4 @@
-import type { Mistake } from './validation.js';
+import type { Mistake } from './validation.ts';
 
 /** An operation as {@link SequentialModel.hindsight} sees it. */
 export interface HindsightOperation<Input, Output> {

@@ -2,10 +2,10 @@
  * Sequential models of common objects for the linearizability checker: registers, a key-value store and a lock. In each
  * model, `mistake` validates the shape of an operation, and `hindsight` supplies hints that prune the search.
  */
-import { canonicalText, isSame } from './canonical.js';
-import { keyOfValue, keyValueHindsight } from './key-value-hindsight.js';
-import { acceptAny, hasField, validateByOp, expectName, expectOutput } from './validation.js';
-import type { SequentialModel } from './model.js';
+import { canonicalText, isSame } from './canonical.ts';
+import { keyOfValue, keyValueHindsight } from './key-value-hindsight.ts';
+import { acceptAny, hasField, validateByOp, expectName, expectOutput } from './validation.ts';
+import type { SequentialModel } from './model.ts';
 
 /** An operation on a register. A read returns the value; a write returns nothing. */
 export type RegisterInput = { readonly op: 'read' } | { readonly op: 'write'; readonly value: unknown };

@@ -1,6 +1,6 @@
-import { NONE } from './candidates.js';
-import { canonicalText } from './canonical.js';
-import type { Hindsight, SequentialModel } from './model.js';
+import { NONE } from './candidates.ts';
+import { canonicalText } from './canonical.ts';
+import type { Hindsight, SequentialModel } from './model.ts';
 import {
   emptyDequeueLifetime,
   lifetimeOf,
@@ -9,9 +9,9 @@ import {
   type QueueInput,
   type QueueOperation,
   type QueueOutput,
-} from './queue-lifetimes.js';
-import { sortLifetimes, mayBeEmptyBetween, narrowSpans, enqueueConstraints } from './queue-order.js';
-import type { QueueState } from './queue.js';
+} from './queue-lifetimes.ts';
+import { sortLifetimes, mayBeEmptyBetween, narrowSpans, enqueueConstraints } from './queue-order.ts';
+import type { QueueState } from './queue.ts';
 
 type QueueModel = SequentialModel<QueueState, QueueInput, QueueOutput>;
 

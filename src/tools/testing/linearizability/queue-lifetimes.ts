@@ -2,9 +2,9 @@
  * Derives from a queue's history when each value can have been enqueued and dequeued. The linearizability search uses
  * these bounds for pruning.
  */
-import { NONE } from './candidates.js';
-import { canonicalText } from './canonical.js';
-import type { HindsightOperation } from './model.js';
+import { NONE } from './candidates.ts';
+import { canonicalText } from './canonical.ts';
+import type { HindsightOperation } from './model.ts';
 
 /** An operation on a queue. */
 export type QueueInput = { readonly op: 'enqueue'; readonly value: unknown } | { readonly op: 'dequeue' };

@@ -2,8 +2,8 @@
  * Infers the order of the values in a FIFO queue's history, to prune the linearizability search. A value's lifetime
  * consists of the time spans in which it can have been enqueued and dequeued.
  */
-import type { PrecedencePair } from './precedence.js';
-import type { ValueLifetime } from './queue-lifetimes.js';
+import type { PrecedencePair } from './precedence.ts';
+import type { ValueLifetime } from './queue-lifetimes.ts';
 
 /**
  * Narrows the enqueue and dequeue spans to a fixed point, using the FIFO rule: a value is enqueued before another

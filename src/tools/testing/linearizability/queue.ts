@@ -1,8 +1,8 @@
-import { canonicalText, isSame } from './canonical.js';
-import { acceptAny, hasField, validateByOp, expectOutput } from './validation.js';
-import type { SequentialModel } from './model.js';
-import type { QueueInput, QueueOutput } from './queue-lifetimes.js';
-import { queueHindsight } from './queue-hindsight.js';
+import { canonicalText, isSame } from './canonical.ts';
+import { acceptAny, hasField, validateByOp, expectOutput } from './validation.ts';
+import type { SequentialModel } from './model.ts';
+import type { QueueInput, QueueOutput } from './queue-lifetimes.ts';
+import { queueHindsight } from './queue-hindsight.ts';
 
 /** The values in a queue, oldest first. */
 export type QueueState = readonly unknown[];

@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { History, HistoryOperation } from './history.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { History, HistoryOperation } from './history.ts';
 
 /** Options of a {@link HistoryRecorder}. */
 export interface HistoryRecorderOptions {

@@ -2,12 +2,12 @@
  * The backtracking search of the linearizability checker. It works on one partition: an independent part of the
  * history, such as the operations on one key.
  */
-import { TupleTable } from '../explorer/tuple-table.js';
-import { Candidates, NONE, type Interval } from './candidates.js';
-import type { Hindsight, SequentialModel } from './model.js';
-import { Precedence } from './precedence.js';
-import { IMPOSSIBLE, States, type Step } from './states.js';
-import { findTwins } from './twins.js';
+import { TupleTable } from '../explorer/tuple-table.ts';
+import { Candidates, NONE, type Interval } from './candidates.ts';
+import type { Hindsight, SequentialModel } from './model.ts';
+import { Precedence } from './precedence.ts';
+import { IMPOSSIBLE, States, type Step } from './states.ts';
+import { findTwins } from './twins.ts';
 
 /** An operation of a partition. */
 export interface SearchOperation<Input, Output> extends Interval, Step<Input, Output> {

@@ -2,7 +2,7 @@
  * The linearizability search's cache of model states and transitions. It needs only `step` and `key`, from the model
  * itself or from its pruning hints (`Hindsight`).
  */
-import type { Hindsight, HindsightOperation } from './model.js';
+import type { Hindsight, HindsightOperation } from './model.ts';
 
 /** The result of a step that the model does not allow. */
 export const IMPOSSIBLE = -1;

@@ -2,8 +2,8 @@
  * Draws the timeline of a linearizability check as SVG. An operation is "placed" if it is part of the order that was
  * found, and the "culprit" is the operation that could not be linearized.
  */
-import { escapeXml, truncate } from './labels.js';
-import { layOut, type Bar, type Lane, type Layout, type TimelineItem, type Tick } from './layout.js';
+import { escapeXml, truncate } from './labels.ts';
+import { layOut, type Bar, type Lane, type Layout, type TimelineItem, type Tick } from './layout.ts';
 
 const NAMES_WIDTH = 92;
 const ROW_HEIGHT = 30;

@@ -2,12 +2,12 @@
  * Renders the result of a linearizability check as an HTML page. The "culprit" is the operation that could not be
  * linearized.
  */
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { LinearizabilityResult } from './check.js';
-import type { History } from './history.js';
-import { describeOperation, escapeXml, truncate, type Describe } from './labels.js';
-import type { TimelineItem } from './layout.js';
-import { drawTimeline, type Drawing } from './svg.js';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { LinearizabilityResult } from './check.ts';
+import type { History } from './history.ts';
+import { describeOperation, escapeXml, truncate, type Describe } from './labels.ts';
+import type { TimelineItem } from './layout.ts';
+import { drawTimeline, type Drawing } from './svg.ts';
 
 /** Options of {@link renderTimeline}. */
 export interface TimelineOptions<Input, Output> {

@@ -1,6 +1,6 @@
-import { NONE, type Interval } from './candidates.js';
-import { canonicalText } from './canonical.js';
-import type { Step } from './states.js';
+import { NONE, type Interval } from './candidates.ts';
+import { canonicalText } from './canonical.ts';
+import type { Step } from './states.ts';
 
 /**
  * Finds identical operations, so that the linearizability search need not try them in every order. Maps each operation

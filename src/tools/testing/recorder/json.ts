@@ -1,7 +1,7 @@
 /** Encodes recorded messages, which may contain byte arrays, as JSON. */
-import { toBase64 } from '../../../base/core/binary-text.js';
-import { isBytes } from '../../../base/core/bytes.js';
-import { MalformedError } from '../../../base/core/errors.js';
+import { toBase64 } from '../../../base/core/binary-text.ts';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
 
 /**
  * The JSON field that holds base64-encoded bytes. To avoid ambiguity, a user's object that has a `$bytes` or `$object`

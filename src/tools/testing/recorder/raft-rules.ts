@@ -1,8 +1,8 @@
-import { groupChannelName } from '../../../io/driver/group.js';
-import type { AppendAccepted, InstallSnapshotReply } from '../../../replication/consensus/leader-log/messages.js';
-import { raftCodec } from '../../../replication/raft/message-codec.js';
-import type { RaftMessage } from '../../../replication/raft/messages.js';
-import type { ReplayRules } from './rules.js';
+import { groupChannelName } from '../../../io/driver/group.ts';
+import type { AppendAccepted, InstallSnapshotReply } from '../../../replication/consensus/leader-log/messages.ts';
+import { raftCodec } from '../../../replication/raft/message-codec.ts';
+import type { RaftMessage } from '../../../replication/raft/messages.ts';
+import type { ReplayRules } from './rules.ts';
 
 /**
  * Returns the rules for replaying the recording of a Raft follower against a new server that has its own clock and

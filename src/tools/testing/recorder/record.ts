@@ -2,10 +2,10 @@
  * Records the traffic of a node's transport, so that it can be replayed later. In a `send` event, `taken` says whether
  * the transport accepted the message. A final `cut` line marks a truncated recording.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
 import {
   trySend,
   type Channel,
@@ -17,8 +17,8 @@ import {
   type SendQueue,
   type Transport,
   type TransportStatus,
-} from '../../../base/core/transport.js';
-import { formatEvent, formatHeader, parseRecording, type RecordedEvent, type Recording } from './recording.js';
+} from '../../../base/core/transport.ts';
+import { formatEvent, formatHeader, parseRecording, type RecordedEvent, type Recording } from './recording.ts';
 
 /** Options of a {@link RecordingTransport}. */
 export interface RecordingOptions {

@@ -1,7 +1,7 @@
-import { MalformedError } from '../../../base/core/errors.js';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { readText } from '../../../base/core/text.js';
-import { fromJson, toJson } from './json.js';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { readText } from '../../../base/core/text.ts';
+import { fromJson, toJson } from './json.ts';
 
 /** The traffic of one node's transport, in order. */
 export interface Recording {

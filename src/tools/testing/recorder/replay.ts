@@ -2,16 +2,16 @@
  * Replays a node's recorded traffic against a real node, and checks that it responds as recorded. Messages are paced by
  * their recorded times, by the node's responses (`answers`), or by both.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import type { Transport } from '../../../base/core/transport.js';
-import { checkSignal, sleep, watchTimeout } from '../../../base/waiting/index.js';
-import { Expectations, withoutClusterId } from './expectations.js';
-import type { RecordedEvent, Recording } from './recording.js';
-import type { ReplayRules } from './rules.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import type { Transport } from '../../../base/core/transport.ts';
+import { checkSignal, sleep, watchTimeout } from '../../../base/waiting/index.ts';
+import { Expectations, withoutClusterId } from './expectations.ts';
+import type { RecordedEvent, Recording } from './recording.ts';
+import type { ReplayRules } from './rules.ts';
 
 /** How {@link replayRecording} times the messages that it sends. */
 export type ReplayPace = 'time' | 'answers' | 'both';

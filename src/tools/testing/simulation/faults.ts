@@ -1,8 +1,8 @@
 /** The faults of a simulation, and the "nemesis" (Jepsen's term) that draws them at random from a seed. */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions, type NumberRange } from '../../../base/core/options.js';
-import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.js';
-import { resolveSettings, type Range } from './settings.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkList, checkNumber, checkOptionKeys, checkOptions, type NumberRange } from '../../../base/core/options.ts';
+import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.ts';
+import { resolveSettings, type Range } from './settings.ts';
 
 export type { Range };
 

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkOptions, type NumberRange } from '../../../base/core/options.js';
-import { checkBandwidth } from '../../../io/transport/memory/bandwidth.js';
-import type { Link } from './faults.js';
-import { resolveSettings, type Range } from './settings.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkOptions, type NumberRange } from '../../../base/core/options.ts';
+import { checkBandwidth } from '../../../io/transport/memory/bandwidth.ts';
+import type { Link } from './faults.ts';
+import { resolveSettings, type Range } from './settings.ts';
 
 /** The normal behaviour of the network, disks and clocks in a simulation. Faults are injected in addition. */
 export interface Conditions {

@@ -3,11 +3,11 @@
  * clock drift. The machine does no I/O: `step` feeds it an input, and `take` returns its effects (writes, messages and
  * outputs).
  */
-import { NOTHING, writesTakenFrom, type Input, type Machine } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { SimulatedDisk } from './disk.js';
-import type { Fault } from './faults.js';
-import { InvariantViolation, type SimulatedHost, type SimulatedProtocol } from './protocol.js';
+import { NOTHING, writesTakenFrom, type Input, type Machine } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { SimulatedDisk } from './disk.ts';
+import type { Fault } from './faults.ts';
+import { InvariantViolation, type SimulatedHost, type SimulatedProtocol } from './protocol.ts';
 
 /** The services that a simulation provides to a {@link SimulatedNode}. */
 export interface SimulationEnvironment<Message> {

@@ -1,6 +1,6 @@
-import type { Machine } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { SimulatedDisk } from './disk.js';
+import type { Machine } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { SimulatedDisk } from './disk.ts';
 
 /**
  * A protocol as a `Simulation` runs it.

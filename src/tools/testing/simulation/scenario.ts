@@ -2,14 +2,14 @@
  * Scenarios for `simulate`: the client commands, safety checks and liveness checks that a test runs against a
  * protocol's state machines.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { Machine } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkBoolean } from '../../../base/core/options.js';
-import type { ClusterModel, ClusterState } from '../cluster-model.js';
-import type { SimulatedDisk } from './disk.js';
-import { InvariantViolation, type SimulatedHost, type SimulatedProtocol } from './protocol.js';
-import { checkSynchronous } from './settings.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { Machine } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkBoolean } from '../../../base/core/options.ts';
+import type { ClusterModel, ClusterState } from '../cluster-model.ts';
+import type { SimulatedDisk } from './disk.ts';
+import { InvariantViolation, type SimulatedHost, type SimulatedProtocol } from './protocol.ts';
+import { checkSynchronous } from './settings.ts';
 
 /**
  * The client commands and the checks of a simulation. All are optional.

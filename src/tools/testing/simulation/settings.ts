@@ -1,11 +1,11 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 import {
   checkFunction,
   checkNumber,
   checkOptionKeys,
   checkOptions,
   type NumberRange,
-} from '../../../base/core/options.js';
+} from '../../../base/core/options.ts';
 
 /** The minimum and maximum of a value that is drawn uniformly at random. */
 export type Range = readonly [least: number, most: number];

@@ -1,4 +1,4 @@
-import { checkSynchronous } from './settings.js';
+import { checkSynchronous } from './settings.ts';
 
 /**
  * Shrinks a failing list to a small sublist that still fails. It removes halves, then quarters, and so on down to

@@ -2,20 +2,20 @@
  * Runs a protocol through many seeded simulations with random faults from `nemesis`. If a run fails, its faults are
  * shrunk to a small set that still causes the failure.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { nextRandom, seedRandom } from '../../../base/core/random.js';
-import { isError } from '../../../base/core/reason.js';
-import { warn } from '../../../base/core/report.js';
-import type { ClusterModel } from '../cluster-model.js';
-import { show } from '../compare.js';
-import { nemesis, type NemesisWeights, type TimedFault } from './faults.js';
-import type { Conditions } from './network.js';
-import type { SimulatedHost } from './protocol.js';
-import { drawCommand, toProtocol, type InferredScenario, type Scenario } from './scenario.js';
-import { shrink } from './shrink.js';
-import { Simulation } from './simulation.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { nextRandom, seedRandom } from '../../../base/core/random.ts';
+import { isError } from '../../../base/core/reason.ts';
+import { warn } from '../../../base/core/report.ts';
+import type { ClusterModel } from '../cluster-model.ts';
+import { show } from '../compare.ts';
+import { nemesis, type NemesisWeights, type TimedFault } from './faults.ts';
+import type { Conditions } from './network.ts';
+import type { SimulatedHost } from './protocol.ts';
+import { drawCommand, toProtocol, type InferredScenario, type Scenario } from './scenario.ts';
+import { shrink } from './shrink.ts';
+import { Simulation } from './simulation.ts';
 
 /** Options of {@link simulate}. */
 export interface SimulateOptions {

@@ -2,17 +2,17 @@
  * The event loop of a deterministic cluster simulation. It schedules messages, timers and faults on virtual time. A
  * `cut` link drops its messages, and a `clog` holds them back until the fault ends.
  */
-import { EventQueue } from '../../../base/collections/event-queue.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkBoolean, checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.js';
-import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.js';
-import { Transmitters } from '../../../io/transport/memory/bandwidth.js';
-import type { Fault, Link, TimedFault } from './faults.js';
-import { calmConditions, resolveConditions, SimulatedNetwork, type Conditions, type Delivery } from './network.js';
-import { SimulatedNode, type SimulationEnvironment } from './node.js';
-import type { SimulatedHost, SimulatedProtocol } from './protocol.js';
-import { checkDelay } from './settings.js';
-import { formatEvent, Trace, type TraceEvent } from './trace.js';
+import { EventQueue } from '../../../base/collections/event-queue.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkBoolean, checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.ts';
+import { Transmitters } from '../../../io/transport/memory/bandwidth.ts';
+import type { Fault, Link, TimedFault } from './faults.ts';
+import { calmConditions, resolveConditions, SimulatedNetwork, type Conditions, type Delivery } from './network.ts';
+import { SimulatedNode, type SimulationEnvironment } from './node.ts';
+import type { SimulatedHost, SimulatedProtocol } from './protocol.ts';
+import { checkDelay } from './settings.ts';
+import { formatEvent, Trace, type TraceEvent } from './trace.ts';
 
 /** Options of a {@link Simulation}. */
 export interface SimulationOptions {

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.js';
-import type { CheckpointOptions, JournalRecord } from '../../../base/core/journal.js';
-import { MemoryJournal, type MemoryStore } from '../../../io/storage/memory.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { CheckpointOptions, JournalRecord } from '../../../base/core/journal.ts';
+import { MemoryJournal, type MemoryStore } from '../../../io/storage/memory.ts';
 
 /** An append that is not durable yet. */
 interface PendingAppend {

@@ -2,14 +2,14 @@
  * Implements `withFaults` for test clusters: crashes, stops and partitions members at random while a workload runs.
  * `World` is the test's simulated environment, and disturbances are background message loss, duplication and delay.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { sleepInBackground } from '../../../base/waiting/index.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import type { Member, Members } from './members.js';
-import { checkDisturbances, type Disturbances } from './network.js';
-import type { World } from './world.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { sleepInBackground } from '../../../base/waiting/index.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import type { Member, Members } from './members.ts';
+import { checkDisturbances, type Disturbances } from './network.ts';
+import type { World } from './world.ts';
 
 /** One fault that `withFaults` injected into a cluster, or the end of such a fault. */
 export interface Fault {

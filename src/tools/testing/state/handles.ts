@@ -2,16 +2,16 @@
  * The handles through which a test calls the members and clients of a simulated cluster. Calls go through the `driver`
  * of the simulated environment (`World`), which advances the virtual clock until they settle.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { pickOptions } from '../../../base/core/options.js';
-import type { CallSettings } from '../../../replication/state/caller.js';
-import { openClient } from '../../../replication/state/client.js';
-import type { AnyState, Calls, LocalQueries } from '../../../replication/state/define.js';
-import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
-import type { QueryWatch, WatchQuery } from '../../../replication/state/watches/watches.js';
-import type { MemberProcess } from './member-process.js';
-import type { World } from './world.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { pickOptions } from '../../../base/core/options.ts';
+import type { CallSettings } from '../../../replication/state/caller.ts';
+import { openClient } from '../../../replication/state/client.ts';
+import type { AnyState, Calls, LocalQueries } from '../../../replication/state/define.ts';
+import type { Replica, ReplicaNode } from '../../../replication/state/replica.ts';
+import type { QueryWatch, WatchQuery } from '../../../replication/state/watches/watches.ts';
+import type { MemberProcess } from './member-process.ts';
+import type { World } from './world.ts';
 
 /** The calls of a member or a client in a test. They move the virtual clock as far as they need. */
 export interface TestCaller<State extends AnyState = AnyState> {

@@ -2,21 +2,21 @@
  * Starts, crashes and stops one member of a test cluster, in a simulated environment (`World`). It reports activity to
  * the virtual timeline, which skips ahead only while the cluster is idle.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { pickOptions } from '../../../base/core/options.js';
-import { reporter, warn } from '../../../base/core/report.js';
-import type { Transport } from '../../../base/core/transport.js';
-import { MemoryStore } from '../../../io/storage/memory.js';
-import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import type { CollectionMachine } from '../../../replication/state/machine.js';
-import { openReplicaOn, type NodeParts, type Replica, type ReplicaNode } from '../../../replication/state/replica.js';
-import { SlowJournal } from './disk.js';
-import type { Member } from './members.js';
-import { checkDefinition } from './options.js';
-import type { World } from './world.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { pickOptions } from '../../../base/core/options.ts';
+import { reporter, warn } from '../../../base/core/report.ts';
+import type { Transport } from '../../../base/core/transport.ts';
+import { MemoryStore } from '../../../io/storage/memory.ts';
+import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import type { CollectionMachine } from '../../../replication/state/machine.ts';
+import { openReplicaOn, type NodeParts, type Replica, type ReplicaNode } from '../../../replication/state/replica.ts';
+import { SlowJournal } from './disk.ts';
+import type { Member } from './members.ts';
+import { checkDefinition } from './options.ts';
+import type { World } from './world.ts';
 
 /** One incarnation of a member, from start to crash or stop. */
 interface Incarnation {

@@ -2,12 +2,12 @@
  * Manages the members of a test cluster: starts and stops them, finds the leader, and waits for them to catch up.
  * `World` is their shared simulated environment.
  */
-import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { sleep } from '../../../base/waiting/index.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
-import type { World } from './world.js';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { sleep } from '../../../base/waiting/index.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import type { Replica, ReplicaNode } from '../../../replication/state/replica.ts';
+import type { World } from './world.ts';
 
 /**
  * How long to wait after an election for the members to announce their state definition and set the session limits, in

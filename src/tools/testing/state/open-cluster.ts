@@ -1,16 +1,16 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkList, checkNumber } from '../../../base/core/options.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import { RandomFaults } from './faults.js';
-import { memberHandle, openTestClient, type TestClient } from './handles.js';
-import { MemberProcess } from './member-process.js';
-import { Members } from './members.js';
-import { checkDisturbances } from './network.js';
-import { checkDefinition, checkSettings, type TestClusterOptions } from './options.js';
-import type { TestCluster } from './test-cluster.js';
-import { createTestTime } from './test-time.js';
-import { World } from './world.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkList, checkNumber } from '../../../base/core/options.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import { RandomFaults } from './faults.ts';
+import { memberHandle, openTestClient, type TestClient } from './handles.ts';
+import { MemberProcess } from './member-process.ts';
+import { Members } from './members.ts';
+import { checkDisturbances } from './network.ts';
+import { checkDefinition, checkSettings, type TestClusterOptions } from './options.ts';
+import type { TestCluster } from './test-cluster.ts';
+import { createTestTime } from './test-time.ts';
+import { World } from './world.ts';
 
 /**
  * Opens an in-memory cluster of a replicated state for a test. The members run the real code, on one virtual clock and

@@ -1,11 +1,11 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { ELECTION_TIMEOUT_MS } from '../../../replication/log/log-options.js';
-import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
-import { RaftNode } from '../../../replication/raft/node.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import type { NodeParts, ReplicaNode, ReplicaOptions } from '../../../replication/state/replica.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { ELECTION_TIMEOUT_MS } from '../../../replication/log/log-options.ts';
+import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.ts';
+import { RaftNode } from '../../../replication/raft/node.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import type { NodeParts, ReplicaNode, ReplicaOptions } from '../../../replication/state/replica.ts';
 
 /**
  * Options of {@link openTestState}. Options of `openReplica`, such as `snapshotEveryEntries` and `onError`, are passed

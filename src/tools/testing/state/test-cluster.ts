@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import type { FaultOptions } from './faults.js';
-import type { TestCaller, TestClient, TestMember } from './handles.js';
-import type { Disturbances } from './network.js';
-import type { TestTime } from './test-time.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import type { FaultOptions } from './faults.ts';
+import type { TestCaller, TestClient, TestMember } from './handles.ts';
+import type { Disturbances } from './network.ts';
+import type { TestTime } from './test-time.ts';
 
 /**
  * Members of a state on one virtual clock. Made by {@link openTestCluster}. `state` has the calls of a client that

@@ -1,12 +1,12 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptions } from '../../../base/core/options.js';
-import type { AnyState } from '../../../replication/state/define.js';
-import { memberHandle, type TestMember } from './handles.js';
-import { MemberProcess } from './member-process.js';
-import { Members } from './members.js';
-import { checkDefinition, checkSettings, type TestClusterOptions, type TestStateOptions } from './options.js';
-import { createTestTime, type TestTime } from './test-time.js';
-import { World } from './world.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptions } from '../../../base/core/options.ts';
+import type { AnyState } from '../../../replication/state/define.ts';
+import { memberHandle, type TestMember } from './handles.ts';
+import { MemberProcess } from './member-process.ts';
+import { Members } from './members.ts';
+import { checkDefinition, checkSettings, type TestClusterOptions, type TestStateOptions } from './options.ts';
+import { createTestTime, type TestTime } from './test-time.ts';
+import { World } from './world.ts';
 
 /** A single-member cluster of a replicated state, on a virtual clock. Made by {@link openTestState}. */
 export interface TestState<State extends AnyState = AnyState> extends TestMember<State>, TestTime, AsyncDisposable {

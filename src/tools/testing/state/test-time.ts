@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.js';
-import type { RunOptions } from './time-driver.js';
-import type { World } from './world.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { RunOptions } from './time-driver.ts';
+import type { World } from './world.ts';
 
 /**
  * The virtual time of a test. It moves only during `advance`, or when a call is waiting and nothing else can make

@@ -1,8 +1,8 @@
 /** Advances a test's virtual clock automatically, for as long as the test is waiting for something. */
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { deferred } from '../../../base/waiting/index.js';
-import type { Timeline } from './timeline.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { deferred } from '../../../base/waiting/index.ts';
+import type { Timeline } from './timeline.ts';
 
 /** Options of `run` of a test state or a test cluster. */
 export interface RunOptions {

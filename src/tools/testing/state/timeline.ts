@@ -2,10 +2,10 @@
  * The virtual clocks and timer queues of a test cluster. Idle time is skipped in large steps, so that a test can cover
  * weeks quickly.
  */
-import { EventQueue } from '../../../base/collections/event-queue.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import type { SimulatedClock } from '../../../base/waiting/simulated.js';
-import { checkDelay } from '../simulation/settings.js';
+import { EventQueue } from '../../../base/collections/event-queue.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import type { SimulatedClock } from '../../../base/waiting/simulated.ts';
+import { checkDelay } from '../simulation/settings.ts';
 
 interface Timer {
   callback: (() => void) | null;

@@ -1,8 +1,8 @@
-import { seededRandom, streamOf } from '../../../base/core/random.js';
-import { FaultyNetwork } from './network.js';
-import type { Settings } from './options.js';
-import { TimeDriver } from './time-driver.js';
-import { APP_MAX_SKIP_FRACTION, Timeline } from './timeline.js';
+import { seededRandom, streamOf } from '../../../base/core/random.ts';
+import { FaultyNetwork } from './network.ts';
+import type { Settings } from './options.ts';
+import { TimeDriver } from './time-driver.ts';
+import { APP_MAX_SKIP_FRACTION, Timeline } from './timeline.ts';
 
 /**
  * The simulated environment that all members and clients of one test share: the virtual clocks (`timeline`), the

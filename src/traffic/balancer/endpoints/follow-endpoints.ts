@@ -1,12 +1,12 @@
-import { isList, type FixedMembers } from '../../../base/core/members.js';
-import { checkNumber, checkOptionKeysLite, checkOptions, checkRecord } from '../../../base/core/options.js';
-import { createWarnOnce, resolveOnError, type LogOptions } from '../../../base/core/report.js';
-import type { Endpoint } from '../../members/endpoint.js';
-import { followSource, MAX_NODES, sourceReporter, type ApplyList } from '../../members/follow-source.js';
-import { isMemberSource, type Members } from '../../members/member-source.js';
-import type { Balancer } from '../balancer.js';
-import { checkBalancer } from '../checks.js';
-import { replaceValidNodes } from '../replace-nodes.js';
+import { isList, type FixedMembers } from '../../../base/core/members.ts';
+import { checkNumber, checkOptionKeysLite, checkOptions, checkRecord } from '../../../base/core/options.ts';
+import { createWarnOnce, resolveOnError, type LogOptions } from '../../../base/core/report.ts';
+import type { Endpoint } from '../../members/endpoint.ts';
+import { followSource, MAX_NODES, sourceReporter, type ApplyList } from '../../members/follow-source.ts';
+import { isMemberSource, type Members } from '../../members/member-source.ts';
+import type { Balancer } from '../balancer.ts';
+import { checkBalancer } from '../checks.ts';
+import { replaceValidNodes } from '../replace-nodes.ts';
 
 /** Options of {@link followEndpoints}. */
 export interface FollowEndpointsOptions extends LogOptions {

@@ -1,10 +1,10 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkList, checkOptionKeysLite, checkOptions } from '../../../base/core/options.js';
-import { checkSync } from '../../../base/core/callback-results.js';
-import { canonicalIp, parseIpv6 } from '../../../base/id/ip.js';
-import { checkFunction } from '../checks.js';
-import { fieldValue, type HeaderFields } from './http-request.js';
-import type { ProxyHeader } from './proxy-header.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkList, checkOptionKeysLite, checkOptions } from '../../../base/core/options.ts';
+import { checkSync } from '../../../base/core/callback-results.ts';
+import { canonicalIp, parseIpv6 } from '../../../base/id/ip.ts';
+import { checkFunction } from '../checks.ts';
+import { fieldValue, type HeaderFields } from './http-request.ts';
+import type { ProxyHeader } from './proxy-header.ts';
 
 /** What is known about the sender of a request. */
 export interface ClientConnection {

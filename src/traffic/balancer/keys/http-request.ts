@@ -1,6 +1,6 @@
 /** Functions that extract a balancing key from an HTTP request: a header, a cookie, the path or a query parameter. */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeysLite } from '../../../base/core/options.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeysLite } from '../../../base/core/options.ts';
 
 /** Header fields: Node.js's `request.headers`, a fetch `Headers` object, or an object of names and values. */
 export type HeaderFields =

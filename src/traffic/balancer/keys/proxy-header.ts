@@ -2,10 +2,10 @@
  * Parses and formats the header of HAProxy's PROXY protocol, with which a proxy passes on the client's address. Version
  * 1 is a line of text, and version 2 is binary.
  */
-import { MalformedError } from '../../../base/core/errors.js';
-import { decoder, encoder } from '../../../base/core/utf8.js';
-import { canonicalIp } from '../../../base/id/ip.js';
-import { ipBytes } from './client-address.js';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { decoder, encoder } from '../../../base/core/utf8.ts';
+import { canonicalIp } from '../../../base/id/ip.ts';
+import { ipBytes } from './client-address.ts';
 
 /** One end of a connection: an address in canonical form and a port, or the path of a UNIX socket. */
 export type ProxyEndpoint = { readonly address: string; readonly port: number } | { readonly path: string };

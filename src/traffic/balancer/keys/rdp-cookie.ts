@@ -2,7 +2,7 @@
  * Parses the first packet of a Remote Desktop (RDP) connection: a TPKT header (RFC 1006), an X.224 connection request,
  * and an optional cookie by which the client can be routed.
  */
-import { MalformedError } from '../../../base/core/errors.js';
+import { MalformedError } from '../../../base/core/errors.ts';
 
 const TPKT_VERSION = 3;
 const TPKT_BYTES = 4;

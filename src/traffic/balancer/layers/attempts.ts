@@ -2,26 +2,26 @@
  * The logic that retries and hedged requests share: limits on attempts, the retry budget, and the choice of a server
  * for each attempt.
  */
-import { ignoreRejection } from '../../../base/core/callback-results.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
-import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber } from '../../../base/core/options.js';
-import { afterEffects, hadNoEffect } from '../../../base/core/outcome.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { warnOnce } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import { backOffMs, checkSignal, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.js';
-import { RetryBudget } from '../../resilience/retry-budget.js';
-import { isNotYet, isOutOfTime, isOwnFault } from '../../resilience/verdict.js';
-import type { Balancer, Lease, RequestResult } from '../balancer.js';
-import { checkBalancer } from '../checks.js';
-import { withView, type PickView } from '../pick-view.js';
-import { hasUntried, mayReachAnother } from './outage.js';
-import { QueueTime } from './queue-time.js';
-import { queues } from './server-queue.js';
-import type { CookiePick } from './sessions/cookie-sessions.js';
+import { ignoreRejection } from '../../../base/core/callback-results.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.ts';
+import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkNumber } from '../../../base/core/options.ts';
+import { afterEffects, hadNoEffect } from '../../../base/core/outcome.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { warnOnce } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { backOffMs, checkSignal, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.ts';
+import { RetryBudget } from '../../resilience/retry-budget.ts';
+import { isNotYet, isOutOfTime, isOwnFault } from '../../resilience/verdict.ts';
+import type { Balancer, Lease, RequestResult } from '../balancer.ts';
+import { checkBalancer } from '../checks.ts';
+import { withView, type PickView } from '../pick-view.ts';
+import { hasUntried, mayReachAnother } from './outage.ts';
+import { QueueTime } from './queue-time.ts';
+import { queues } from './server-queue.ts';
+import type { CookiePick } from './sessions/cookie-sessions.ts';
 
 /** One attempt to send a request. */
 export interface Attempt {

@@ -1,11 +1,11 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { readFlag } from '../../../base/core/callback-results.js';
-import type { Lease } from '../balancer.js';
-import { checkFunction } from '../checks.js';
-import { withView } from '../pick-view.js';
-import type { Group } from './group.js';
-import { Grouped, isLease, type GroupedOptions } from './grouped.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { readFlag } from '../../../base/core/callback-results.ts';
+import type { Lease } from '../balancer.ts';
+import { checkFunction } from '../checks.ts';
+import { withView } from '../pick-view.ts';
+import type { Group } from './group.ts';
+import { Grouped, isLease, type GroupedOptions } from './grouped.ts';
 
 /** Options of {@link Backups}. */
 export interface BackupsOptions<Context = void> extends GroupedOptions<Context> {

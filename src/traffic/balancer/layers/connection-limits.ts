@@ -4,15 +4,15 @@
  * `Layer.tell` updates the inner balancer. Inner layers report their own updates through `onInnerUpdated`, which wakes
  * the queue.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, isQuorateError, OverloadedError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import type { WaitOptions } from '../../resilience/policy.js';
-import { observeLease, type Balancer, type Lease } from '../balancer.js';
-import { DOWN, EJECTED, FULL, type Reasons } from '../reasons.js';
-import { Layer, forbidInside, walkLayers } from './layer.js';
-import { queues, ServerQueue, tagWithWaitKey } from './server-queue.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import type { WaitOptions } from '../../resilience/policy.ts';
+import { observeLease, type Balancer, type Lease } from '../balancer.ts';
+import { DOWN, EJECTED, FULL, type Reasons } from '../reasons.ts';
+import { Layer, forbidInside, walkLayers } from './layer.ts';
+import { queues, ServerQueue, tagWithWaitKey } from './server-queue.ts';
 
 /** Options of {@link ConnectionLimits}. */
 export interface ConnectionLimitsOptions {

@@ -2,8 +2,8 @@
  * Looks up a server's effective state in a stack of balancer layers. Each layer wraps another balancer, and may scale a
  * server's weight or block the server. `reasons` is a bit mask that says why the server is blocked.
  */
-import { Members } from '../members.js';
-import { isUp, type ServerState } from '../reasons.js';
+import { Members } from '../members.ts';
+import { isUp, type ServerState } from '../reasons.ts';
 
 /** A layer that can report a server's state in the balancer that it wraps. */
 interface KnowsInnerState {

@@ -1,8 +1,8 @@
-import type { Balancer, NodeState } from '../balancer.js';
-import { MAX_WEIGHT } from '../checks.js';
-import { DOWN, DRAINED, EJECTED, FULL, isUp, MAINTENANCE, setReasons, STARTING } from '../reasons.js';
-import type { Reasons, ServerState } from '../reasons.js';
-import { effectiveState } from './effective-state.js';
+import type { Balancer, NodeState } from '../balancer.ts';
+import { MAX_WEIGHT } from '../checks.ts';
+import { DOWN, DRAINED, EJECTED, FULL, isUp, MAINTENANCE, setReasons, STARTING } from '../reasons.ts';
+import type { Reasons, ServerState } from '../reasons.ts';
+import { effectiveState } from './effective-state.ts';
 
 /** A server's weight and availability as set by the user or by an enclosing layer. */
 interface GroupServer {

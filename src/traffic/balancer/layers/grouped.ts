@@ -3,17 +3,17 @@
  * first chooses a group, and then lets that group's own balancer pick the server. A layer only orders the groups;
  * `checkMayLeave` decides whether a request may fall back from one to the next.
  */
-import { InvalidOptionError, isQuorateError, OverloadedError, type QuorateError } from '../../../base/core/errors.js';
-import { checkBoolean } from '../../../base/core/options.js';
-import { hashKey32, type Key as HashKey } from '../../../base/hashing/key.js';
-import { derive32 } from '../../../base/hashing/mix.js';
-import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.js';
-import { checkAvailable, checkFunction, checkNode, isEmpty } from '../checks.js';
-import { withView, type PickView } from '../pick-view.js';
-import { pendingReasons, useDerivedWeights, type ServerState } from '../reasons.js';
-import { Group } from './group.js';
-import { isRescaling, LayerOrderError, walkLayers, type Layer } from './layer.js';
-import { awaitedGroupOf, shareQueue, tagWithWaitKey } from './server-queue.js';
+import { InvalidOptionError, isQuorateError, OverloadedError, type QuorateError } from '../../../base/core/errors.ts';
+import { checkBoolean } from '../../../base/core/options.ts';
+import { hashKey32, type Key as HashKey } from '../../../base/hashing/key.ts';
+import { derive32 } from '../../../base/hashing/mix.ts';
+import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.ts';
+import { checkAvailable, checkFunction, checkNode, isEmpty } from '../checks.ts';
+import { withView, type PickView } from '../pick-view.ts';
+import { pendingReasons, useDerivedWeights, type ServerState } from '../reasons.ts';
+import { Group } from './group.ts';
+import { isRescaling, LayerOrderError, walkLayers, type Layer } from './layer.ts';
+import { awaitedGroupOf, shareQueue, tagWithWaitKey } from './server-queue.ts';
 
 /**
  * The maximum number of groups that a layer chooses by weight or load for one request, since each choice is O(groups).

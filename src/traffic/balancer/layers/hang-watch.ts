@@ -2,8 +2,8 @@
  * Tells a hung server from a slow one among hedged requests. An attempt that loses to its hedge is aborted, and shows
  * only that its server was slower. The server seems to hang if other attempts have been open on it for much longer.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import type { RequestResult } from '../balancer.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { RequestResult } from '../balancer.ts';
 
 /** The result of a lost attempt whose server seems to hang. Only `OutlierEjection` counts it as a failure. */
 export const OUTRUN_WHILE_HUNG: RequestResult = { failed: false, aborted: true };

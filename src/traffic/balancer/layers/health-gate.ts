@@ -2,13 +2,13 @@
  * A balancer layer that blocks unhealthy servers. When a server's health changes, it calls `tell`, the method of the
  * base class that re-evaluates `allows` and updates the inner balancer.
  */
-import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { ignoreRejection, readFlag } from '../../../base/core/callback-results.js';
-import type { HealthSource } from '../../health/health-source.js';
-import type { Balancer } from '../balancer.js';
-import { DOWN, STARTING, type Reasons } from '../reasons.js';
-import { Layer, walkLayers } from './layer.js';
-import type { OutlierEjection } from './outlier-ejection.js';
+import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { ignoreRejection, readFlag } from '../../../base/core/callback-results.ts';
+import type { HealthSource } from '../../health/health-source.ts';
+import type { Balancer } from '../balancer.ts';
+import { DOWN, STARTING, type Reasons } from '../reasons.ts';
+import { Layer, walkLayers } from './layer.ts';
+import type { OutlierEjection } from './outlier-ejection.ts';
 
 /** Options of {@link HealthGate}. */
 export interface HealthGateOptions {

@@ -2,14 +2,14 @@
  * Hedged requests: if the first attempt is slow, the request is also sent to another server, and the first success
  * wins.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { readFlag } from '../../../base/core/callback-results.js';
-import { deferred, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.js';
-import type { RetryBudget } from '../../resilience/retry-budget.js';
-import { isSameEverywhere } from '../../resilience/verdict.js';
-import type { Balancer, Lease } from '../balancer.js';
-import type { HttpRequest } from '../keys/http-request.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { readFlag } from '../../../base/core/callback-results.ts';
+import { deferred, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.ts';
+import type { RetryBudget } from '../../resilience/retry-budget.ts';
+import { isSameEverywhere } from '../../resilience/verdict.ts';
+import type { Balancer, Lease } from '../balancer.ts';
+import type { HttpRequest } from '../keys/http-request.ts';
 import {
   ABORTED,
   ANSWERED,
@@ -20,9 +20,9 @@ import {
   type CookieSend,
   type FailureRule,
   type Send,
-} from './attempts.js';
-import { OUTRUN_WHILE_HUNG, watchAttempt } from './hang-watch.js';
-import type { CookieSessions } from './sessions/cookie-sessions.js';
+} from './attempts.ts';
+import { OUTRUN_WHILE_HUNG, watchAttempt } from './hang-watch.ts';
+import type { CookieSessions } from './sessions/cookie-sessions.ts';
 
 /** Options of {@link hedged}. */
 export interface HedgeOptions extends FailureRule {

@@ -2,11 +2,11 @@
  * The base class of balancer layers. A layer wraps another balancer to add one feature, such as health checks or slow
  * start, by blocking servers or scaling their weights. Layers can be nested.
  */
-import { QuorateError } from '../../../base/core/errors.js';
-import { warnOnce } from '../../../base/core/report.js';
-import type { Balancer, Lease, NodeState } from '../balancer.js';
-import { checkAvailable, checkEmpty, checkNode } from '../checks.js';
-import { withView, type PickView } from '../pick-view.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { warnOnce } from '../../../base/core/report.ts';
+import type { Balancer, Lease, NodeState } from '../balancer.ts';
+import { checkAvailable, checkEmpty, checkNode } from '../checks.ts';
+import { withView, type PickView } from '../pick-view.ts';
 import {
   DOWN,
   isUp,
@@ -15,9 +15,9 @@ import {
   useDerivedWeights,
   type Reasons,
   type ServerState,
-} from '../reasons.js';
-import { effectiveState } from './effective-state.js';
-import { shareQueue } from './server-queue.js';
+} from '../reasons.ts';
+import { effectiveState } from './effective-state.ts';
+import { shareQueue } from './server-queue.ts';
 
 /** A server's weight and availability as set by the user or by an enclosing layer. */
 interface LayerServer {

@@ -1,8 +1,8 @@
 /** Decides when a request that cannot connect should stop trying further servers. */
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import type { Balancer } from '../balancer.js';
-import { isUsable } from './effective-state.js';
-import { walkLayers } from './layer.js';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import type { Balancer } from '../balancer.ts';
+import { isUsable } from './effective-state.ts';
+import { walkLayers } from './layer.ts';
 
 /**
  * After failing to connect to this many servers, a request also takes into account which servers other requests could

@@ -3,15 +3,15 @@
  * `given`, the hook through which `Layer` passes each lease. When a server is ejected or returns, `Layer.tell` updates
  * the inner balancer.
  */
-import { isQuorateError } from '../../../base/core/errors.js';
-import { checkBoolean, checkOptions } from '../../../base/core/options.js';
-import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/outlier-detector.js';
-import { observeLease, type Balancer, type Lease } from '../balancer.js';
-import { withView, type PickView } from '../pick-view.js';
-import { DOWN, EJECTED, type Reasons } from '../reasons.js';
-import { isUsable } from './effective-state.js';
-import { OUTRUN_WHILE_HUNG } from './hang-watch.js';
-import { Layer, forbidInside, walkLayers } from './layer.js';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { checkBoolean, checkOptions } from '../../../base/core/options.ts';
+import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/outlier-detector.ts';
+import { observeLease, type Balancer, type Lease } from '../balancer.ts';
+import { withView, type PickView } from '../pick-view.ts';
+import { DOWN, EJECTED, type Reasons } from '../reasons.ts';
+import { isUsable } from './effective-state.ts';
+import { OUTRUN_WHILE_HUNG } from './hang-watch.ts';
+import { Layer, forbidInside, walkLayers } from './layer.ts';
 
 /** How many last-resort requests must succeed in a row to end an ejection. */
 const SUCCESSES_TO_RETURN = 5;

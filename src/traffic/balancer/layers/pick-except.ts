@@ -1,7 +1,7 @@
-import { checkList } from '../../../base/core/options.js';
-import type { Balancer, Lease } from '../balancer.js';
-import { checkBalancer } from '../checks.js';
-import { withView, type TakesView } from '../pick-view.js';
+import { checkList } from '../../../base/core/options.ts';
+import type { Balancer, Lease } from '../balancer.ts';
+import { checkBalancer } from '../checks.ts';
+import { withView, type TakesView } from '../pick-view.ts';
 
 /**
  * Picks a server other than the given ones, for example to retry a failed request. Hashing moves on to the next

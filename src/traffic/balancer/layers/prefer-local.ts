@@ -1,11 +1,11 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { systemRandom } from '../../../base/core/system.js';
-import type { Lease } from '../balancer.js';
-import { checkFunction, drawRandom } from '../checks.js';
-import type { Group } from './group.js';
-import { Grouped, isLease, MAX_CHOICES, type GroupedOptions } from './grouped.js';
-import { checkOverprovisioning, maxWarmth } from './priority-loads.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { systemRandom } from '../../../base/core/system.ts';
+import type { Lease } from '../balancer.ts';
+import { checkFunction, drawRandom } from '../checks.ts';
+import type { Group } from './group.ts';
+import { Grouped, isLease, MAX_CHOICES, type GroupedOptions } from './grouped.ts';
+import { checkOverprovisioning, maxWarmth } from './priority-loads.ts';
 
 /** Options of {@link PreferLocal}. */
 export interface PreferLocalOptions<Context = void> extends GroupedOptions<Context> {

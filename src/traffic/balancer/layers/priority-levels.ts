@@ -1,11 +1,11 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { systemRandom } from '../../../base/core/system.js';
-import type { Lease } from '../balancer.js';
-import { checkFunction, drawRandom } from '../checks.js';
-import type { Group } from './group.js';
-import { Grouped, isLease, type GroupedOptions } from './grouped.js';
-import { forbidInside } from './layer.js';
-import { checkOverprovisioning, divideLoad, type LoadDivision, type PriorityLoadsOptions } from './priority-loads.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { systemRandom } from '../../../base/core/system.ts';
+import type { Lease } from '../balancer.ts';
+import { checkFunction, drawRandom } from '../checks.ts';
+import type { Group } from './group.ts';
+import { Grouped, isLease, type GroupedOptions } from './grouped.ts';
+import { forbidInside } from './layer.ts';
+import { checkOverprovisioning, divideLoad, type LoadDivision, type PriorityLoadsOptions } from './priority-loads.ts';
 
 /** Options of {@link PriorityLevels}. */
 export interface PriorityLevelsOptions<Context = void> extends GroupedOptions<Context>, PriorityLoadsOptions {

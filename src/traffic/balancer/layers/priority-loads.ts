@@ -2,9 +2,9 @@
  * Envoy's formula for dividing requests among priority levels. Each level takes as much load as its healthy servers
  * allow, and the rest spills over to the next level.
  */
-import { sum } from '../../../base/core/arithmetic.js';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
-import type { Group } from './group.js';
+import { sum } from '../../../base/core/arithmetic.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import type { Group } from './group.ts';
 
 /** Options of {@link priorityLoads}. */
 export interface PriorityLoadsOptions {

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../base/core/clock.js';
+import type { Clock } from '../../../base/core/clock.ts';
 
 /**
  * Measures how long one request waits in the balancer's queue. If the queue used up most of the request's time, its

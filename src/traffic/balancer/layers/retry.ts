@@ -1,16 +1,16 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { wasNotSent } from '../../../base/core/error-meaning.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warnOnce } from '../../../base/core/report.js';
-import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
-import { systemRandom } from '../../../base/core/system.js';
-import { holdProcessUntil } from '../../../base/waiting/index.js';
-import { canRepeat, isSafeToRepeat, mayHaveBeenDone, type RepeatRules } from '../../resilience/calls/repeating.js';
-import type { RetryBudget } from '../../resilience/retry-budget.js';
-import type { Balancer } from '../balancer.js';
-import type { HttpRequest } from '../keys/http-request.js';
-import { createAttempt, beginAttempts, withContext, type CookieSend, type FailureRule, type Send } from './attempts.js';
-import type { CookieSessions } from './sessions/cookie-sessions.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { wasNotSent } from '../../../base/core/error-meaning.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { warnOnce } from '../../../base/core/report.ts';
+import { ignoreRejection, numberSource } from '../../../base/core/callback-results.ts';
+import { systemRandom } from '../../../base/core/system.ts';
+import { holdProcessUntil } from '../../../base/waiting/index.ts';
+import { canRepeat, isSafeToRepeat, mayHaveBeenDone, type RepeatRules } from '../../resilience/calls/repeating.ts';
+import type { RetryBudget } from '../../resilience/retry-budget.ts';
+import type { Balancer } from '../balancer.ts';
+import type { HttpRequest } from '../keys/http-request.ts';
+import { createAttempt, beginAttempts, withContext, type CookieSend, type FailureRule, type Send } from './attempts.ts';
+import type { CookieSessions } from './sessions/cookie-sessions.ts';
 
 /** Options of {@link retrying}. */
 export interface RetryOptions extends RepeatRules, FailureRule {

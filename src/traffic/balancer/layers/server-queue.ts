@@ -2,15 +2,15 @@
  * The queue in which requests wait while every server is at its connection limit. `ConnectionLimits` creates it, and
  * all layers that wrap the `ConnectionLimits` share it.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { inMicrotask } from '../../../base/core/microtask.js';
-import { checkSignal, timerBackup } from '../../../base/waiting/index.js';
-import type { WaitOptions } from '../../resilience/policy.js';
-import { WaitingQueue } from '../../resilience/waiting-queue.js';
-import type { Balancer } from '../balancer.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { inMicrotask } from '../../../base/core/microtask.ts';
+import { checkSignal, timerBackup } from '../../../base/waiting/index.ts';
+import type { WaitOptions } from '../../resilience/policy.ts';
+import { WaitingQueue } from '../../resilience/waiting-queue.ts';
+import type { Balancer } from '../balancer.ts';
 
 /**
  * How often queued requests retry their pick. Polling is needed because outlier ejections expire lazily during a pick,

@@ -2,12 +2,12 @@
  * A balancer layer that ramps up the weight of new and recovered servers. `factor` scales a server's weight, and
  * `Layer.tell` applies the result to the inner balancer.
  */
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { numberSource } from '../../../base/core/callback-results.js';
-import { systemNow } from '../../../base/core/system.js';
-import type { Balancer } from '../balancer.js';
-import type { Grouped } from './grouped.js';
-import { Layer, LayerOrderError, forbidInside, walkLayers } from './layer.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { numberSource } from '../../../base/core/callback-results.ts';
+import { systemNow } from '../../../base/core/system.ts';
+import type { Balancer } from '../balancer.ts';
+import type { Grouped } from './grouped.ts';
+import { Layer, LayerOrderError, forbidInside, walkLayers } from './layer.ts';
 
 /** How many times the weights are raised during the slow-start window (`windowMs`). Each update costs O(servers). */
 const RAMP_STEPS = 100;

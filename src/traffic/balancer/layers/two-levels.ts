@@ -1,14 +1,14 @@
-import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { observeLease, NoNodeError, type Balancer, type Lease } from '../balancer.js';
-import { checkEmpty, checkFunction } from '../checks.js';
-import { withView } from '../pick-view.js';
-import { useDerivedWeights, type ServerState } from '../reasons.js';
-import type { Group } from './group.js';
-import { Grouped, isLease, MAX_CHOICES, type GroupedOptions, type GroupResult } from './grouped.js';
-import { forbidInside, walkLayers } from './layer.js';
-import { PriorityLevels } from './priority-levels.js';
-import { shareQueue } from './server-queue.js';
+import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { observeLease, NoNodeError, type Balancer, type Lease } from '../balancer.ts';
+import { checkEmpty, checkFunction } from '../checks.ts';
+import { withView } from '../pick-view.ts';
+import { useDerivedWeights, type ServerState } from '../reasons.ts';
+import type { Group } from './group.ts';
+import { Grouped, isLease, MAX_CHOICES, type GroupedOptions, type GroupResult } from './grouped.ts';
+import { forbidInside, walkLayers } from './layer.ts';
+import { PriorityLevels } from './priority-levels.ts';
+import { shareQueue } from './server-queue.ts';
 
 /** Options of {@link TwoLevels}. */
 export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context> {

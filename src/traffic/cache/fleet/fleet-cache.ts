@@ -2,27 +2,27 @@
  * A cache shared by several processes (members). Each key has one owner, which loads the value into its main cache.
  * Other members fetch the value from the owner, and keep a short-lived copy in their hot cache.
  */
-import type { ReadyOptions } from '../../../io/requests/ready-options.js';
-import { packTypes, unpackTypes } from '../../../base/codec/value-types.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { listMembers, type FixedMembers, type ListedMember } from '../../../base/core/members.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { resolveOnError, reporter, type ReportOptions } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import type { Transport } from '../../../base/core/transport.js';
-import { HashRing } from '../../../base/hashing/ring.js';
-import { deferred, onAbort } from '../../../base/waiting/index.js';
-import { checkMember } from '../../../io/driver/members.js';
-import { ChannelRequests } from '../../../io/requests/request.js';
-import type { RequestContext } from '../../../io/requests/serve.js';
-import { applyingTo } from '../../balancer/endpoints/follow-endpoints.js';
-import { MemberList } from '../../members/member-list.js';
-import { isMemberSource, type Members } from '../../members/member-source.js';
-import { PeerWaits } from '../../members/peer-waits.js';
-import { Cache } from '../cache.js';
+import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
+import { packTypes, unpackTypes } from '../../../base/codec/value-types.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import { listMembers, type FixedMembers, type ListedMember } from '../../../base/core/members.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { resolveOnError, reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import type { Transport } from '../../../base/core/transport.ts';
+import { HashRing } from '../../../base/hashing/ring.ts';
+import { deferred, onAbort } from '../../../base/waiting/index.ts';
+import { checkMember } from '../../../io/driver/members.ts';
+import { ChannelRequests } from '../../../io/requests/request.ts';
+import type { RequestContext } from '../../../io/requests/serve.ts';
+import { applyingTo } from '../../balancer/endpoints/follow-endpoints.ts';
+import { MemberList } from '../../members/member-list.ts';
+import { isMemberSource, type Members } from '../../members/member-source.ts';
+import { PeerWaits } from '../../members/peer-waits.ts';
+import { Cache } from '../cache.ts';
 import {
   CACHE_KEYS,
   type CacheOptions,
@@ -30,9 +30,9 @@ import {
   type FetchOptions,
   type LoadContext,
   type Loader,
-} from '../options.js';
-import { HotCache, type OwnerResponse } from './hot-cache.js';
-import { Invalidator } from './invalidator.js';
+} from '../options.ts';
+import { HotCache, type OwnerResponse } from './hot-cache.ts';
+import { Invalidator } from './invalidator.ts';
 
 /**
  * Options of {@link FleetCache}. The options of `Cache` apply to the keys that this member owns. There is no `onEvict`,

@@ -2,10 +2,10 @@
  * The part of a `FleetCache` that keeps local copies of values fetched from other members, so that a popular (hot) key
  * does not overload its owner.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { Cache, TTL_RANGE } from '../cache.js';
-import type { CacheOptions, FetchOptions, LoadContext } from '../options.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { Cache, TTL_RANGE } from '../cache.ts';
+import type { CacheOptions, FetchOptions, LoadContext } from '../options.ts';
 
 /** The response of a key's owner to a fetch. */
 export interface OwnerResponse<Value> {

@@ -2,10 +2,10 @@
  * Delivers the deletes of a `FleetCache` to the other members, including members that are temporarily unreachable or
  * that join later.
  */
-import { evictOldest } from '../../../base/collections/evict.js';
-import type { Clock } from '../../../base/core/clock.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { MAX_KEYS, Outbox, type Keys } from './outbox.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { MAX_KEYS, Outbox, type Keys } from './outbox.ts';
 
 /**
  * The maximum number of tracked peers that are not in the member list. The same limit applies separately to former

@@ -2,8 +2,8 @@
  * The commands and events of the heartbeat machine. A "run" is one incarnation of a process, from start to exit. It is
  * identified by a gpid (global process id).
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { HeartbeatMetadata } from './messages.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { HeartbeatMetadata } from './messages.ts';
 
 /** A command that the host gives to its `HeartbeatMachine`. @group Machine */
 export type HeartbeatCommand =

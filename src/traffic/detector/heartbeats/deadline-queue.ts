@@ -1,5 +1,5 @@
 /** A timing wheel that holds the heartbeat deadlines of many peers, so that one timer can serve them all. */
-import { checkNumber } from '../../../base/core/options.js';
+import { checkNumber } from '../../../base/core/options.ts';
 
 /**
  * The number of buckets in the timing wheel; it must be a power of two. With 64 ticks per heartbeat interval, one

@@ -1,20 +1,20 @@
-import type { Clock } from '../../../base/core/clock.js';
-import type { ListedMember } from '../../../base/core/members.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { Follower } from '../../../base/waiting/feed.js';
-import { soon } from '../../../base/waiting/index.js';
-import { checkFixedMembers, MemberList } from '../../members/member-list.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { ListedMember } from '../../../base/core/members.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { Follower } from '../../../base/waiting/feed.ts';
+import { soon } from '../../../base/waiting/index.ts';
+import { checkFixedMembers, MemberList } from '../../members/member-list.ts';
 import {
   isMemberSource,
   type EndpointSource,
   type Members,
   type MemberSource,
   type SourceOptions,
-} from '../../members/member-source.js';
-import { Sources } from '../../members/sources.js';
-import type { Endpoint } from '../../members/endpoint.js';
-import type { Heartbeats, HeartbeatsOptions } from './heartbeats.js';
+} from '../../members/member-source.ts';
+import { Sources } from '../../members/sources.ts';
+import type { Endpoint } from '../../members/endpoint.ts';
+import type { Heartbeats, HeartbeatsOptions } from './heartbeats.ts';
 
 type Options = Pick<HeartbeatsOptions, 'transport' | 'watchAll' | 'onError' | 'log'>;
 

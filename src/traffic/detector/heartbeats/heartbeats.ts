@@ -2,27 +2,27 @@
  * Runs a `HeartbeatMachine` on a real transport and clock, and turns its outputs into events and log lines. In those
  * events, a `run` is one incarnation of a peer's process, from start to exit.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import type { Log } from '../../../base/core/log.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
+import type { Log } from '../../../base/core/log.ts';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
 import {
   resolveLogOption,
   resolveOnError,
   reporter,
   type Report,
   type ReportOptions,
-} from '../../../base/core/report.js';
-import { checkClock, processOfWorkerThread, systemClock } from '../../../base/core/system.js';
-import type { Transport } from '../../../base/core/transport.js';
-import { formatGpid, parseGpidFields, type Gpid, type WithGpidOrText } from '../../../base/id/gpid.js';
-import { deferred, holdProcessUntil } from '../../../base/waiting/index.js';
-import { Driver } from '../../../io/driver/driver.js';
-import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { callListeners, emitFailure } from '../../../io/driver/node-events.js';
-import type { EndpointSource, Members, SourceOptions } from '../../members/member-source.js';
+} from '../../../base/core/report.ts';
+import { checkClock, processOfWorkerThread, systemClock } from '../../../base/core/system.ts';
+import type { Transport } from '../../../base/core/transport.ts';
+import { formatGpid, parseGpidFields, type Gpid, type WithGpidOrText } from '../../../base/id/gpid.ts';
+import { deferred, holdProcessUntil } from '../../../base/waiting/index.ts';
+import { Driver } from '../../../io/driver/driver.ts';
+import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
+import { callListeners, emitFailure } from '../../../io/driver/node-events.ts';
+import type { EndpointSource, Members, SourceOptions } from '../../members/member-source.ts';
 import type {
   HeartbeatCommand,
   HeartbeatOutput,
@@ -32,17 +32,17 @@ import type {
   PeerStopped,
   PeerSuspected,
   PeerTrusted,
-} from './commands.js';
-import { checkGroupMembers, HeartbeatGroup } from './group.js';
-import { HeartbeatLink } from './link.js';
-import { LinkedMachine } from './linked-machine.js';
-import type { HeartbeatMachine } from './machine.js';
-import { checkLoad, checkMetadata } from './messages.js';
-import type { LinkMessage } from './signals.js';
-import type { HeartbeatOptions } from './options.js';
-import { LocalIncarnation } from './local-incarnation.js';
-import type { HeartbeatPeer } from './peer.js';
-import { initialState, type HeartbeatCounters, type HeartbeatState } from './state.js';
+} from './commands.ts';
+import { checkGroupMembers, HeartbeatGroup } from './group.ts';
+import { HeartbeatLink } from './link.ts';
+import { LinkedMachine } from './linked-machine.ts';
+import type { HeartbeatMachine } from './machine.ts';
+import { checkLoad, checkMetadata } from './messages.ts';
+import type { LinkMessage } from './signals.ts';
+import type { HeartbeatOptions } from './options.ts';
+import { LocalIncarnation } from './local-incarnation.ts';
+import type { HeartbeatPeer } from './peer.ts';
+import { initialState, type HeartbeatCounters, type HeartbeatState } from './state.ts';
 
 /** Options of {@link Heartbeats}. `log` also gets a line for each event. */
 export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {

@@ -1,9 +1,9 @@
 /** Sends and parses heartbeat messages on a transport channel, and reads the transport's message counts. */
-import type { NodeId } from '../../../base/core/node-id.js';
-import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.js';
-import { trySend, type Channel, type DropReason, type Transport } from '../../../base/core/transport.js';
-import { MAX_SKEW_MS, parseMessage, type Heartbeat, type HeartbeatMessage } from './messages.js';
-import type { LinkMessage, LinkStatus, ControlMessage } from './signals.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.ts';
+import { trySend, type Channel, type DropReason, type Transport } from '../../../base/core/transport.ts';
+import { MAX_SKEW_MS, parseMessage, type Heartbeat, type HeartbeatMessage } from './messages.ts';
+import type { LinkMessage, LinkStatus, ControlMessage } from './signals.ts';
 
 /** Reading a transport's status is O(peers), so a reading is reused for this long per peer. */
 const STATUS_REUSE_MS_PER_PEER = 0.01;

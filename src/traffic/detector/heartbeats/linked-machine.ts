@@ -1,9 +1,9 @@
-import type { Effects, Input, Machine, Outgoing } from '../../../base/core/machine.js';
-import type { HeartbeatCommand, HeartbeatOutput } from './commands.js';
-import { HeartbeatMachine } from './machine.js';
-import type { HeartbeatOptions } from './options.js';
-import type { LinkMessage, LinkStatus, MachineLink } from './signals.js';
-import type { HeartbeatState } from './state.js';
+import type { Effects, Input, Machine, Outgoing } from '../../../base/core/machine.ts';
+import type { HeartbeatCommand, HeartbeatOutput } from './commands.ts';
+import { HeartbeatMachine } from './machine.ts';
+import type { HeartbeatOptions } from './options.ts';
+import type { LinkMessage, LinkStatus, MachineLink } from './signals.ts';
+import type { HeartbeatState } from './state.ts';
 
 /**
  * Wraps a `HeartbeatMachine` so that it also sends and receives two control messages. `request` asks a peer for a

@@ -2,11 +2,11 @@
  * Gives each `Heartbeats` instance its own gpid (global process id), so that peers see a new instance in the same
  * process as a restart.
  */
-import { evictOldest } from '../../../base/collections/evict.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { sharedWeakMap } from '../../../base/core/copies.js';
-import { hasRealTimers, systemGlobals } from '../../../base/core/system.js';
-import { formatGpid, parseGpidFields, type Gpid } from '../../../base/id/gpid.js';
+import { evictOldest } from '../../../base/collections/evict.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { hasRealTimers, systemGlobals } from '../../../base/core/system.ts';
+import { formatGpid, parseGpidFields, type Gpid } from '../../../base/id/gpid.ts';
 
 const MAX_TRACKED_SENDERS = 10_000;
 

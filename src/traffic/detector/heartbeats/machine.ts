@@ -1,15 +1,15 @@
-import { NOTHING, type Decision, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { WithGpidOrText } from '../../../base/id/gpid.js';
-import { readTime } from '../times.js';
-import type { HeartbeatCommand, HeartbeatOutput } from './commands.js';
-import type { HeartbeatMessage } from './messages.js';
-import { Monitor } from './monitor.js';
-import { resolveOptions, type HeartbeatOptions, type ResolvedHeartbeatOptions } from './options.js';
-import { statusOf, type HeartbeatPeer } from './peer.js';
-import { Sender } from './sender.js';
-import type { MachineLink } from './signals.js';
-import { withInfinities, type HeartbeatCounters, type HeartbeatState } from './state.js';
+import { NOTHING, type Decision, type Effects, type Input, type Machine } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { WithGpidOrText } from '../../../base/id/gpid.ts';
+import { readTime } from '../times.ts';
+import type { HeartbeatCommand, HeartbeatOutput } from './commands.ts';
+import type { HeartbeatMessage } from './messages.ts';
+import { Monitor } from './monitor.ts';
+import { resolveOptions, type HeartbeatOptions, type ResolvedHeartbeatOptions } from './options.ts';
+import { statusOf, type HeartbeatPeer } from './peer.ts';
+import { Sender } from './sender.ts';
+import type { MachineLink } from './signals.ts';
+import { withInfinities, type HeartbeatCounters, type HeartbeatState } from './state.ts';
 
 /**
  * A state machine that sends heartbeats to peers and watches theirs. The host decides which peers to send to and which

@@ -2,8 +2,8 @@
  * The wire messages of heartbeats. A "run" is one incarnation of a process, from start to exit. It is identified by a
  * gpid (global process id).
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
 
 /** A message from a process to its monitors. @group Machine */
 export type HeartbeatMessage = Heartbeat | Stopping;

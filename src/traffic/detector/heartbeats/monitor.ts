@@ -2,15 +2,15 @@
  * The receiving half of the heartbeat machine. Each watched peer has a failure detector that computes a deadline for
  * its next heartbeat, and the peer is suspected when that deadline passes.
  */
-import { LinkedMap } from '../../../base/collections/linked-map.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { HeartbeatOutput, SuspicionReason } from './commands.js';
-import { DeadlineQueue } from './deadline-queue.js';
-import type { Heartbeat, HeartbeatMessage } from './messages.js';
-import type { ResolvedHeartbeatOptions } from './options.js';
-import { classifyIncarnation, Peer, startTimeOf } from './peer.js';
-import type { MachineLink } from './signals.js';
-import type { HeartbeatCounters, HeartbeatState, PeerCondition, PeerState } from './state.js';
+import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { HeartbeatOutput, SuspicionReason } from './commands.ts';
+import { DeadlineQueue } from './deadline-queue.ts';
+import type { Heartbeat, HeartbeatMessage } from './messages.ts';
+import type { ResolvedHeartbeatOptions } from './options.ts';
+import { classifyIncarnation, Peer, startTimeOf } from './peer.ts';
+import type { MachineLink } from './signals.ts';
+import type { HeartbeatCounters, HeartbeatState, PeerCondition, PeerState } from './state.ts';
 
 /**
  * The resolution of the deadline queue, in ticks per heartbeat interval. A peer is suspected at most one tick after its

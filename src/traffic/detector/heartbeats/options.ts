@@ -1,10 +1,10 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { checkBoolean, checkFunction, checkNumber, checkOptions } from '../../../base/core/options.js';
-import { formatGpid, type Gpid, type WithGpidOrText } from '../../../base/id/gpid.js';
-import type { FailureDetector } from '../failure-detector.js';
-import { FixedTimeout } from '../fixed-timeout.js';
-import { MAX_INTERVAL_MS } from './messages.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { checkBoolean, checkFunction, checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { formatGpid, type Gpid, type WithGpidOrText } from '../../../base/id/gpid.ts';
+import type { FailureDetector } from '../failure-detector.ts';
+import { FixedTimeout } from '../fixed-timeout.ts';
+import { MAX_INTERVAL_MS } from './messages.ts';
 
 /** Options for sending and watching heartbeats, shared by `Heartbeats` and `HeartbeatMachine`. */
 export interface HeartbeatOptions {

@@ -2,13 +2,13 @@
  * The state that a heartbeat monitor keeps for one peer, and the rules for telling a fresh heartbeat from a duplicate,
  * a restart, or a late message of an earlier incarnation of the peer's process.
  */
-import { MalformedError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { parseGpidFields } from '../../../base/id/gpid.js';
-import type { FailureDetector } from '../failure-detector.js';
-import type { SuspicionReason } from './commands.js';
-import { MAX_SKEW_MS, type Heartbeat, type HeartbeatMessage, type HeartbeatMetadata } from './messages.js';
-import type { PeerCondition, PeerState, RetiredRun } from './state.js';
+import { MalformedError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { parseGpidFields } from '../../../base/id/gpid.ts';
+import type { FailureDetector } from '../failure-detector.ts';
+import type { SuspicionReason } from './commands.ts';
+import { MAX_SKEW_MS, type Heartbeat, type HeartbeatMessage, type HeartbeatMetadata } from './messages.ts';
+import type { PeerCondition, PeerState, RetiredRun } from './state.ts';
 
 /** How many previous incarnations are remembered, to recognise their late messages. */
 const MAX_RETIRED = 4;

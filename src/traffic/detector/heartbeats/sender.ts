@@ -1,6 +1,6 @@
-import type { Outgoing } from '../../../base/core/machine.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { HeartbeatOutput, HeartbeatReport } from './commands.js';
+import type { Outgoing } from '../../../base/core/machine.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { HeartbeatOutput, HeartbeatReport } from './commands.ts';
 import {
   checkLoad,
   checkMetadata,
@@ -8,10 +8,10 @@ import {
   type Heartbeat,
   type HeartbeatMessage,
   type HeartbeatMetadata,
-} from './messages.js';
-import type { ResolvedHeartbeatOptions } from './options.js';
-import type { MachineLink } from './signals.js';
-import type { HeartbeatCounters, HeartbeatState } from './state.js';
+} from './messages.ts';
+import type { ResolvedHeartbeatOptions } from './options.ts';
+import type { MachineLink } from './signals.ts';
+import type { HeartbeatCounters, HeartbeatState } from './state.ts';
 
 /**
  * The sending half of the heartbeat machine. All peers share one schedule: heartbeat i is due i intervals after the

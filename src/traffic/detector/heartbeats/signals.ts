@@ -2,8 +2,8 @@
  * Control messages that peers exchange in addition to heartbeats, and the interface through which the heartbeat state
  * machine uses its transport (the link).
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { HeartbeatMessage } from './messages.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { HeartbeatMessage } from './messages.ts';
 
 /**
  * A control message. It is not part of the public `HeartbeatMessage` type. Compatibility: peers that run quorate 0.4.0

@@ -2,11 +2,11 @@
  * The saved state of the heartbeat machine. A "run" is one incarnation of a process, identified by a gpid (global
  * process id). A run is "retired" once it has stopped or a restart has replaced it.
  */
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { WithGpidOrText } from '../../../base/id/gpid.js';
-import type { SuspicionReason } from './commands.js';
-import type { HeartbeatMetadata } from './messages.js';
-import { resolveOptions, type HeartbeatOptions } from './options.js';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import type { WithGpidOrText } from '../../../base/id/gpid.ts';
+import type { SuspicionReason } from './commands.ts';
+import type { HeartbeatMetadata } from './messages.ts';
+import { resolveOptions, type HeartbeatOptions } from './options.ts';
 
 /** The mutable state of a `HeartbeatMachine`, as plain data. @group Machine */
 export interface HeartbeatState {

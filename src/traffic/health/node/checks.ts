@@ -1,12 +1,12 @@
 /** The TCP health check, and the address handling that it shares with the HTTP check. */
 import { connect } from 'node:net';
-import { parseAddress, type HostPort } from '../../../base/core/address.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { checkSync } from '../../../base/core/callback-results.js';
-import { isBackgroundSignal, onAbort } from '../../../base/waiting/index.js';
-import type { HealthCheck } from '../health-checks.js';
+import { parseAddress, type HostPort } from '../../../base/core/address.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { checkSync } from '../../../base/core/callback-results.ts';
+import { isBackgroundSignal, onAbort } from '../../../base/waiting/index.ts';
+import type { HealthCheck } from '../health-checks.ts';
 
 /** The host, port and socket options with which a check connects. */
 export interface CheckTarget extends HostPort {

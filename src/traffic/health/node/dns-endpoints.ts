@@ -2,18 +2,18 @@
  * Service discovery through DNS: queries A, AAAA or SRV records again as they expire, and yields the server list
  * whenever it changes.
  */
-import type { Follower } from '../../../base/waiting/feed.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import { backOffMs, Feed } from '../../../base/waiting/index.js';
-import type { EndpointSource } from '../../members/member-source.js';
-import { checkRandom } from '../check-results.js';
-import type { Endpoint } from '../../members/endpoint.js';
-import { viewFor } from '../../members/sources.js';
+import type { Follower } from '../../../base/waiting/feed.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { reporter, type LogOptions, type Report } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { backOffMs, Feed } from '../../../base/waiting/index.ts';
+import type { EndpointSource } from '../../members/member-source.ts';
+import { checkRandom } from '../check-results.ts';
+import type { Endpoint } from '../../members/endpoint.ts';
+import { viewFor } from '../../members/sources.ts';
 import {
   runQueryRound,
   checkHostName,
@@ -24,7 +24,7 @@ import {
   type DnsQuestion,
   type DnsResolver,
   type DnsRoundOptions,
-} from './dns-records.js';
+} from './dns-records.ts';
 
 /** Options of {@link dnsEndpoints}. */
 export interface DnsEndpointsOptions extends LogOptions {

@@ -5,12 +5,12 @@
 import type { SrvRecord } from 'node:dns';
 import { Resolver } from 'node:dns/promises';
 import { isIPv4, isIPv6 } from 'node:net';
-import { formatAddress } from '../../../base/core/address.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, MalformedError, TimeoutError } from '../../../base/core/errors.js';
-import { canonicalIp } from '../../../base/id/ip.js';
-import type { Endpoint } from '../../members/endpoint.js';
-import { onFairTimeout } from '../fair-timeout.js';
+import { formatAddress } from '../../../base/core/address.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, MalformedError, TimeoutError } from '../../../base/core/errors.ts';
+import { canonicalIp } from '../../../base/id/ip.ts';
+import type { Endpoint } from '../../members/endpoint.ts';
+import { onFairTimeout } from '../fair-timeout.ts';
 
 /** Answers DNS queries, like a `Resolver` from `node:dns/promises`. */
 export interface DnsResolver {

@@ -1,7 +1,7 @@
 import { request as requestHttp, validateHeaderName, validateHeaderValue, type IncomingMessage } from 'node:http';
 import { request as requestHttps, type RequestOptions } from 'node:https';
-import type { HostPort } from '../../../base/core/address.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import type { HostPort } from '../../../base/core/address.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 import {
   checkList,
   checkNumber,
@@ -9,12 +9,12 @@ import {
   checkOptions,
   checkRecord,
   checkTlsKeys,
-} from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { decoder } from '../../../base/core/utf8.js';
-import { isBackgroundSignal } from '../../../base/waiting/index.js';
-import type { HealthCheck } from '../health-checks.js';
-import { HealthCheckError, createTargetResolver } from './checks.js';
+} from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { decoder } from '../../../base/core/utf8.ts';
+import { isBackgroundSignal } from '../../../base/waiting/index.ts';
+import type { HealthCheck } from '../health-checks.ts';
+import { HealthCheckError, createTargetResolver } from './checks.ts';
 
 /** Options of {@link httpCheck}. */
 export interface HttpCheckOptions extends HttpExpectation {

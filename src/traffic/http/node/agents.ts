@@ -2,11 +2,11 @@
 import { Agent, type ClientRequest } from 'node:http';
 import { isIP, type Socket, type TcpSocketConnectOpts } from 'node:net';
 import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
-import type { Clock } from '../../../base/core/clock.js';
-import { TimeoutError } from '../../../base/core/errors.js';
-import { Deadlines, onDeadline } from '../../../base/waiting/index.js';
-import type { PooledServer } from '../server.js';
-import { asStream, ResetTolerantSocket } from './reset-tolerant-socket.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { TimeoutError } from '../../../base/core/errors.ts';
+import { Deadlines, onDeadline } from '../../../base/waiting/index.ts';
+import type { PooledServer } from '../server.ts';
+import { asStream, ResetTolerantSocket } from './reset-tolerant-socket.ts';
 
 /** The maximum number of idle keep-alive connections per server. */
 const MAX_IDLE = 1000;

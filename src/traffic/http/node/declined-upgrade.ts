@@ -6,8 +6,8 @@ import { ServerResponse, type IncomingMessage } from 'node:http';
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Server as TlsServer } from 'node:tls';
-import { filterFields, formatFields } from './fields.js';
-import { awaitsContinue } from './response-head.js';
+import { filterFields, formatFields } from './fields.ts';
+import { awaitsContinue } from './response-head.ts';
 
 /** From this major version on, Node.js parses the body of an upgrade request, instead of leaving it on the socket. */
 const PARSES_BODY_SINCE = 26;

@@ -1,6 +1,6 @@
 import { STATUS_CODES, type IncomingMessage } from 'node:http';
-import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
-import { NoAnswerError } from '../errors.js';
+import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
+import { NoAnswerError } from '../errors.ts';
 
 /** Why the proxy has no response from a server. */
 export interface ProxyFailure {

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
 import {
   reporter,
   createWarnOnce,
@@ -9,13 +9,13 @@ import {
   type Report,
   type ReportOptions,
   type WarnOnce,
-} from '../../../base/core/report.js';
-import { onAbort } from '../../../base/waiting/index.js';
-import { nodeRequests } from '../node-requests.js';
-import { toRequest } from './fetch-request.js';
-import { sendResponse } from './fetch-response.js';
-import { abortResponse, hasDisconnected, onResponseClosed } from './outgoing.js';
-import { Upload } from './upload.js';
+} from '../../../base/core/report.ts';
+import { onAbort } from '../../../base/waiting/index.ts';
+import { nodeRequests } from '../node-requests.ts';
+import { toRequest } from './fetch-request.ts';
+import { sendResponse } from './fetch-response.ts';
+import { abortResponse, hasDisconnected, onResponseClosed } from './outgoing.ts';
+import { Upload } from './upload.ts';
 
 /** A handler in the style of `fetch`, as used by Hono, Bun, Deno and workers. */
 export type FetchHandler = (request: Request) => Response | Promise<Response>;

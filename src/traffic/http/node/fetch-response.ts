@@ -1,9 +1,9 @@
 /** Writes the `Response` of a fetch-style handler to a Node.js HTTP/1 or HTTP/2 response, for `fetchListener`. */
 import { validateHeaderValue, type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
-import { systemClock } from '../../../base/core/system.js';
-import { deferred, onAbort, unlessAborted, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
-import { http2StreamOf, type Flushable } from './outgoing.js';
-import type { Upload } from './upload.js';
+import { systemClock } from '../../../base/core/system.ts';
+import { deferred, onAbort, unlessAborted, waitAtMost, type Deferred } from '../../../base/waiting/index.ts';
+import { http2StreamOf, type Flushable } from './outgoing.ts';
+import type { Upload } from './upload.ts';
 
 /** A request that is being answered. */
 interface ResponseContext {

@@ -1,7 +1,7 @@
 /** Helpers with which the reverse proxy validates, filters and rewrites HTTP headers and trailers. */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { isNativePromise } from '../../../base/core/realms.js';
-import { checkToken } from '../../balancer/keys/http-request.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { isNativePromise } from '../../../base/core/realms.ts';
+import { checkToken } from '../../balancer/keys/http-request.ts';
 
 /** Headers as a flat array of alternating names and values, as in `rawHeaders`. */
 export type HeaderFields = readonly string[];

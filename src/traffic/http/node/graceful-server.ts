@@ -1,14 +1,14 @@
 import { setMaxListeners } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import { onDeadline, sleep, soon, waitAtMost } from '../../../base/waiting/index.js';
-import { stopOnSignals } from '../../../base/waiting/shutdown.js';
-import { addWork } from '../../../base/waiting/work.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { onDeadline, sleep, soon, waitAtMost } from '../../../base/waiting/index.ts';
+import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
+import { addWork } from '../../../base/waiting/work.ts';
 
 /** Options of {@link GracefulServer}. */
 export interface GracefulServerOptions extends ReportOptions {

@@ -1,21 +1,21 @@
 import type { IncomingMessage } from 'node:http';
-import { TimeoutError } from '../../../base/core/errors.js';
-import { isResourceExhausted } from '../../../base/core/reason.js';
-import type { RequestResult } from '../../balancer/balancer.js';
-import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
-import { isRefusal, REFUSAL } from '../response-times.js';
-import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.js';
-import { HttpAttempts, isRepeatable, type RetryableRequest } from '../attempts.js';
-import { ERROR_FIELD, isFailure } from '../failed-calls.js';
-import { QueueTime } from '../../balancer/layers/queue-time.js';
-import type { ServerLease } from '../server.js';
-import { withSetCookies, type ResponseHead } from './response-head.js';
-import { UpstreamCall, type CallListener } from './upstream-call.js';
-import { failureOf, type ProxyFailure } from './error-page.js';
-import { byName, filterFields, type ParsedHeaderChanges, type HeaderFields } from './fields.js';
-import type { OpenListItem } from './open-list.js';
-import type { ProxyHost } from './proxy-host.js';
-import { requestHead, type BodyFraming } from './request.js';
+import { TimeoutError } from '../../../base/core/errors.ts';
+import { isResourceExhausted } from '../../../base/core/reason.ts';
+import type { RequestResult } from '../../balancer/balancer.ts';
+import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.ts';
+import { isRefusal, REFUSAL } from '../response-times.ts';
+import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.ts';
+import { HttpAttempts, isRepeatable, type RetryableRequest } from '../attempts.ts';
+import { ERROR_FIELD, isFailure } from '../failed-calls.ts';
+import { QueueTime } from '../../balancer/layers/queue-time.ts';
+import type { ServerLease } from '../server.ts';
+import { withSetCookies, type ResponseHead } from './response-head.ts';
+import { UpstreamCall, type CallListener } from './upstream-call.ts';
+import { failureOf, type ProxyFailure } from './error-page.ts';
+import { byName, filterFields, type ParsedHeaderChanges, type HeaderFields } from './fields.ts';
+import type { OpenListItem } from './open-list.ts';
+import type { ProxyHost } from './proxy-host.ts';
+import { requestHead, type BodyFraming } from './request.ts';
 
 /**
  * One client request on its way through the reverse proxy. This class picks the server, and handles timeouts, retries

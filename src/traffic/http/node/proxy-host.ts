@@ -3,8 +3,8 @@ import { maxHeaderSize, type IncomingMessage, type ServerResponse } from 'node:h
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
-import type { Cancel } from '../../../base/core/clock.js';
-import { ClosedError } from '../../../base/core/errors.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { ClosedError } from '../../../base/core/errors.ts';
 import {
   checkBoolean,
   checkFunction,
@@ -13,31 +13,31 @@ import {
   checkOptions,
   checkTlsKeys,
   pickOptions,
-} from '../../../base/core/options.js';
-import { createWarnOnce, resolveOnError, reporter, type WarnOnce } from '../../../base/core/report.js';
-import { canonicalIp } from '../../../base/id/ip.js';
-import { Deadlines, deferred, onAbort, waitAtMost } from '../../../base/waiting/index.js';
-import { trustedProxies } from '../../balancer/keys/client-address.js';
-import type { HttpRequest } from '../../balancer/keys/http-request.js';
-import { ABORTED } from '../../balancer/layers/attempts.js';
-import type { Balancer } from '../../balancer/balancer.js';
-import { CookieSessions } from '../../balancer/layers/sessions/cookie-sessions.js';
-import { hmacSigner } from '../../balancer/node.js';
-import type { HealthCheck } from '../../health/health-checks.js';
-import { httpCheck } from '../../health/node/http-check.js';
-import { SERVERS_KEYS, type FixedServers } from '../server-options.js';
-import { pathChecks, ServerPool } from '../server-pool.js';
-import { checkSticky, parseSticky } from '../sticky.js';
-import { addressOf, Agents, type AgentSettings } from './agents.js';
-import { checkPage, errorPage, type ErrorPage, type ProxyFailure } from './error-page.js';
-import { Exchange } from './exchange.js';
-import { parseHeaderOption, type ParsedHeaderChanges } from './fields.js';
-import { OpenList } from './open-list.js';
-import type { ProxiedRequest } from './proxied-request.js';
-import type { ReverseProxyOptions, StickyCookie } from './proxy-options.js';
-import type { ProxyClient } from './request.js';
-import { returnToServer } from './declined-upgrade.js';
-import { Upgrade } from './upgrade.js';
+} from '../../../base/core/options.ts';
+import { createWarnOnce, resolveOnError, reporter, type WarnOnce } from '../../../base/core/report.ts';
+import { canonicalIp } from '../../../base/id/ip.ts';
+import { Deadlines, deferred, onAbort, waitAtMost } from '../../../base/waiting/index.ts';
+import { trustedProxies } from '../../balancer/keys/client-address.ts';
+import type { HttpRequest } from '../../balancer/keys/http-request.ts';
+import { ABORTED } from '../../balancer/layers/attempts.ts';
+import type { Balancer } from '../../balancer/balancer.ts';
+import { CookieSessions } from '../../balancer/layers/sessions/cookie-sessions.ts';
+import { hmacSigner } from '../../balancer/node.ts';
+import type { HealthCheck } from '../../health/health-checks.ts';
+import { httpCheck } from '../../health/node/http-check.ts';
+import { SERVERS_KEYS, type FixedServers } from '../server-options.ts';
+import { pathChecks, ServerPool } from '../server-pool.ts';
+import { checkSticky, parseSticky } from '../sticky.ts';
+import { addressOf, Agents, type AgentSettings } from './agents.ts';
+import { checkPage, errorPage, type ErrorPage, type ProxyFailure } from './error-page.ts';
+import { Exchange } from './exchange.ts';
+import { parseHeaderOption, type ParsedHeaderChanges } from './fields.ts';
+import { OpenList } from './open-list.ts';
+import type { ProxiedRequest } from './proxied-request.ts';
+import type { ReverseProxyOptions, StickyCookie } from './proxy-options.ts';
+import type { ProxyClient } from './request.ts';
+import { returnToServer } from './declined-upgrade.ts';
+import { Upgrade } from './upgrade.ts';
 
 const NAME = 'this reverse proxy';
 const OPTION_KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import type { ConnectionOptions } from 'node:tls';
-import type { CookieSessionsOptions } from '../../balancer/layers/sessions/cookie-sessions-options.js';
-import type { ServersOptions } from '../server-options.js';
-import type { StickyOptions } from '../sticky.js';
-import type { ErrorPage, ProxyFailure } from './error-page.js';
-import type { HeaderChanges } from './fields.js';
+import type { CookieSessionsOptions } from '../../balancer/layers/sessions/cookie-sessions-options.ts';
+import type { ServersOptions } from '../server-options.ts';
+import type { StickyOptions } from '../sticky.ts';
+import type { ErrorPage, ProxyFailure } from './error-page.ts';
+import type { HeaderChanges } from './fields.ts';
 
 /** The cookie that the proxy sets to keep a client on one server, with its attributes and lifetime. */
 export interface StickyCookie extends Pick<

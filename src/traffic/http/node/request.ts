@@ -4,8 +4,8 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { Http2ServerRequest } from 'node:http2';
-import { MalformedError } from '../../../base/core/errors.js';
-import type { WarnOnce } from '../../../base/core/report.js';
+import { MalformedError } from '../../../base/core/errors.ts';
+import type { WarnOnce } from '../../../base/core/report.ts';
 import {
   addField,
   filterFields,
@@ -14,7 +14,7 @@ import {
   HOP_BY_HOP,
   type ParsedHeaderChanges,
   type HeaderFields,
-} from './fields.js';
+} from './fields.ts';
 
 /** The peer of an incoming connection. */
 export interface ProxyClient {

@@ -1,6 +1,6 @@
 /** Forwards the status line and headers of an upstream server's response to the reverse proxy's client. */
 import type { IncomingMessage, InformationEvent, ServerResponse } from 'node:http';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import {
   byName,
   filterFields,
@@ -10,8 +10,8 @@ import {
   HOP_BY_HOP,
   type ParsedHeaderChanges,
   type HeaderFields,
-} from './fields.js';
-import { http2StreamOf } from './outgoing.js';
+} from './fields.ts';
+import { http2StreamOf } from './outgoing.ts';
 
 /** The status line and headers of a server's response. */
 export interface ResponseHead {

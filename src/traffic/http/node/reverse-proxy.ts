@@ -1,11 +1,11 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
 import type { Duplex } from 'node:stream';
-import type { ReadyOptions } from '../../../io/requests/ready-options.js';
-import type { FixedServers } from '../server-options.js';
-import type { ServerStatus } from '../server.js';
-import { ProxyHost } from './proxy-host.js';
-import type { ReverseProxyOptions } from './proxy-options.js';
+import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
+import type { FixedServers } from '../server-options.ts';
+import type { ServerStatus } from '../server.ts';
+import { ProxyHost } from './proxy-host.ts';
+import type { ReverseProxyOptions } from './proxy-options.ts';
 
 /** A listener for `http.createServer`, with methods that control the proxy. */
 export interface ReverseProxy extends AsyncDisposable {

@@ -3,9 +3,9 @@
  * leaves unread.
  */
 import type { IncomingMessage } from 'node:http';
-import { systemClock } from '../../../base/core/system.js';
-import { deferred, waitAtMost } from '../../../base/waiting/index.js';
-import { restoreBody } from './parsed-body.js';
+import { systemClock } from '../../../base/core/system.ts';
+import { deferred, waitAtMost } from '../../../base/waiting/index.ts';
+import { restoreBody } from './parsed-body.ts';
 
 /**
  * The maximum number of unread request body bytes to discard after the response, so that the connection can be reused.

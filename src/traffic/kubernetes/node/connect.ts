@@ -1,13 +1,13 @@
-import { formatAddress, isLoopback } from '../../../base/core/address.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type ReportOptions } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import { checkLabel } from '../calls.js';
-import { KubernetesClient, type ApiConnection } from '../client.js';
-import { ServiceAccountFiles, checkCaCertificate, checkToken, tokenSource } from './credentials.js';
-import { createHttpsSender } from './https.js';
+import { formatAddress, isLoopback } from '../../../base/core/address.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { checkLabel } from '../calls.ts';
+import { KubernetesClient, type ApiConnection } from '../client.ts';
+import { ServiceAccountFiles, checkCaCertificate, checkToken, tokenSource } from './credentials.ts';
+import { createHttpsSender } from './https.ts';
 
 /** Options of {@link connectKubernetes}. In a pod none is needed. */
 export interface KubernetesOptions extends ReportOptions {

@@ -1,12 +1,12 @@
 /** Reads and validates the token and CA certificate with which the client connects to the Kubernetes API server. */
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { readTextFile } from '../../../base/config/node/text-file.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { normalizePem } from '../../../base/core/pem.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { Report } from '../../../base/core/report.js';
+import { readTextFile } from '../../../base/config/node/text-file.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { normalizePem } from '../../../base/core/pem.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { Report } from '../../../base/core/report.ts';
 
 /** Returns a token or a certificate. @param forceRefresh - whether to bypass the cached value */
 export type CredentialSource<Value> = (forceRefresh: boolean) => Value | Promise<Value>;

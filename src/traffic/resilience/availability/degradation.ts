@@ -1,6 +1,6 @@
-import { callListeners } from '../../../base/core/call-listener.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { callListeners } from '../../../base/core/call-listener.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 import {
   checkFunction,
   checkList,
@@ -8,10 +8,10 @@ import {
   checkOptionKeys,
   checkOptions,
   checkRecord,
-} from '../../../base/core/options.js';
-import { readFlag } from '../../../base/core/callback-results.js';
-import { checkClock } from '../../../base/core/system.js';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+} from '../../../base/core/options.ts';
+import { readFlag } from '../../../base/core/callback-results.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 
 /** The settings of one feature that can be switched off under high load. */
 export interface DegradableFeature {

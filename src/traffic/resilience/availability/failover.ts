@@ -1,20 +1,20 @@
-import { callListeners } from '../../../base/core/call-listener.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { readFlag } from '../../../base/core/callback-results.js';
-import { afterEffects } from '../../../base/core/outcome.js';
-import { checkSignal } from '../../../base/waiting/index.js';
+import { callListeners } from '../../../base/core/call-listener.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { readFlag } from '../../../base/core/callback-results.ts';
+import { afterEffects } from '../../../base/core/outcome.ts';
+import { checkSignal } from '../../../base/waiting/index.ts';
 import {
   CircuitBreaker,
   type BreakerState,
   type CircuitBreakerOptions,
   type ExtendWindow,
-} from '../breaker/circuit-breaker.js';
-import { ExtendedWindow } from '../breaker/outcome-window.js';
-import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from '../calls/repeating.js';
-import { discard, responseFailureOf, tryClassify } from '../http-answers.js';
-import type { CallOptions } from '../policy.js';
-import { breakerVerdictOf, isFinalError, isNotYet, type Verdict } from '../verdict.js';
+} from '../breaker/circuit-breaker.ts';
+import { ExtendedWindow } from '../breaker/outcome-window.ts';
+import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from '../calls/repeating.ts';
+import { discard, responseFailureOf, tryClassify } from '../http-answers.ts';
+import type { CallOptions } from '../policy.ts';
+import { breakerVerdictOf, isFinalError, isNotYet, type Verdict } from '../verdict.ts';
 
 /** Options of {@link Failover}. */
 export interface FailoverOptions extends RepeatRules {

@@ -1,20 +1,20 @@
-import { callListeners } from '../../../base/core/call-listener.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { callListeners } from '../../../base/core/call-listener.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 import {
   checkFunction,
   checkNumber,
   checkOptionKeysLite,
   checkOptions,
   defaultUpTo,
-} from '../../../base/core/options.js';
-import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
-import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { exponentialMs } from '../../../base/waiting/index.js';
-import { responseFailureOf, tryClassify } from '../http-answers.js';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { breakerVerdictOf, type Verdict } from '../verdict.js';
-import { CountWindow, TimeWindow, type OutcomeWindow } from './outcome-window.js';
+} from '../../../base/core/options.ts';
+import { ignoreRejection, numberSource } from '../../../base/core/callback-results.ts';
+import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { exponentialMs } from '../../../base/waiting/index.ts';
+import { responseFailureOf, tryClassify } from '../http-answers.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
+import { breakerVerdictOf, type Verdict } from '../verdict.ts';
+import { CountWindow, TimeWindow, type OutcomeWindow } from './outcome-window.ts';
 
 /**
  * The state of a circuit breaker. `closed`: calls pass. `open`: calls are refused. `half-open`: a few calls pass as

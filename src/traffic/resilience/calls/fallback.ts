@@ -1,8 +1,8 @@
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { afterUserCode, hadNoEffect, isDefiniteRefusal } from '../../../base/core/outcome.js';
-import { ignoreRejection, isPromise } from '../../../base/core/callback-results.js';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { isOwnLimit, isSameEverywhere, quorateCauseOf } from '../verdict.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { afterUserCode, hadNoEffect, isDefiniteRefusal } from '../../../base/core/outcome.ts';
+import { ignoreRejection, isPromise } from '../../../base/core/callback-results.ts';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
+import { isOwnLimit, isSameEverywhere, quorateCauseOf } from '../verdict.ts';
 
 /** Computes the result to return in place of an error. */
 export type FallbackTask<T> = (error: unknown, signal: AbortSignal | undefined) => T | Promise<T>;

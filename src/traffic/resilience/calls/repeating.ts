@@ -2,13 +2,13 @@
  * The rules for deciding whether a failed request may be retried: it must be safe to send again, and a retry must have
  * a chance of succeeding.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { ignoreRejection, readFlag } from '../../../base/core/callback-results.js';
-import { hadNoEffect, saysFailed } from '../../../base/core/outcome.js';
-import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { checkSignal, sleep } from '../../../base/waiting/index.js';
-import { isBadArgument, isCallersMistake, isFinalError, isSameEverywhere } from '../verdict.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { ignoreRejection, readFlag } from '../../../base/core/callback-results.ts';
+import { hadNoEffect, saysFailed } from '../../../base/core/outcome.ts';
+import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { checkSignal, sleep } from '../../../base/waiting/index.ts';
+import { isBadArgument, isCallersMistake, isFinalError, isSameEverywhere } from '../verdict.ts';
 
 /** The options that decide whether a request may be sent again. */
 export interface RepeatRules {

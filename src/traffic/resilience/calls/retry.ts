@@ -1,23 +1,23 @@
-import { callListeners } from '../../../base/core/call-listener.js';
-import type { Clock } from '../../../base/core/clock.js';
+import { callListeners } from '../../../base/core/call-listener.ts';
+import type { Clock } from '../../../base/core/clock.ts';
 import {
   checkAtLeast,
   checkFunction,
   checkNumber,
   checkOptionKeysLite,
   checkOptions,
-} from '../../../base/core/options.js';
-import { causesOf } from '../../../base/core/reason.js';
-import { warnOnce } from '../../../base/core/report.js';
-import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
-import { hasBrand, isQuorateError } from '../../../base/core/errors.js';
-import { afterEffects } from '../../../base/core/outcome.js';
-import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { backOffMs, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.js';
-import { requestedWaitOf, discard, responseFailureOf, ReturnedFailure, tryClassify } from '../http-answers.js';
-import { signalOf, type CallOptions, type Policy, type Task, type RefusedError } from '../policy.js';
-import { RetryBudget } from '../retry-budget.js';
-import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from './repeating.js';
+} from '../../../base/core/options.ts';
+import { causesOf } from '../../../base/core/reason.ts';
+import { warnOnce } from '../../../base/core/report.ts';
+import { ignoreRejection, numberSource } from '../../../base/core/callback-results.ts';
+import { hasBrand, isQuorateError } from '../../../base/core/errors.ts';
+import { afterEffects } from '../../../base/core/outcome.ts';
+import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { backOffMs, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.ts';
+import { requestedWaitOf, discard, responseFailureOf, ReturnedFailure, tryClassify } from '../http-answers.ts';
+import { signalOf, type CallOptions, type Policy, type Task, type RefusedError } from '../policy.ts';
+import { RetryBudget } from '../retry-budget.ts';
+import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from './repeating.ts';
 
 /** Options of {@link Retry}. */
 export interface RetryOptions extends RepeatRules {

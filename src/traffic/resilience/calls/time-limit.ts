@@ -1,11 +1,11 @@
-import { withCallerStack } from '../../../base/core/caller-stack.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import { Deadlines, deferred, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.js';
-import { trackLastError } from '../../../base/waiting/signals.js';
-import { signalOf, type CallOptions, type Policy } from '../policy.js';
+import { withCallerStack } from '../../../base/core/caller-stack.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { Deadlines, deferred, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.ts';
+import { trackLastError } from '../../../base/waiting/signals.ts';
+import { signalOf, type CallOptions, type Policy } from '../policy.ts';
 
 /** Options of {@link TimeLimit}. */
 export interface TimeLimitOptions {

@@ -2,11 +2,11 @@
  * Algorithms that adapt the limit of a `ConcurrencyLimiter` to the observed latency and dropped calls: `aimd`,
  * `gradient2` and `vegas`.
  */
-import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
-import { numberSource } from '../../../base/core/callback-results.js';
-import { systemRandom } from '../../../base/core/system.js';
-import { LimitSearch } from './limit-search.js';
-import { SampleFilter } from './sample-filter.js';
+import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
+import { numberSource } from '../../../base/core/callback-results.ts';
+import { systemRandom } from '../../../base/core/system.ts';
+import { LimitSearch } from './limit-search.ts';
+import { SampleFilter } from './sample-filter.ts';
 
 /** Measurements of the calls in one window. */
 export interface ConcurrencySample {

@@ -1,7 +1,7 @@
-import { OverloadedError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { holdRequest } from '../../../base/waiting/index.js';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import { OverloadedError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { holdRequest } from '../../../base/waiting/index.ts';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 
 /** Options of {@link Bulkhead}. */
 export interface BulkheadOptions {

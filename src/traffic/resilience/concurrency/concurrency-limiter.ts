@@ -1,15 +1,15 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
-import { failedBeforeSending } from '../../../base/core/network-errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { causesOf, isResourceExhausted } from '../../../base/core/reason.js';
-import { ignoreRejection } from '../../../base/core/callback-results.js';
-import { checkClock } from '../../../base/core/system.js';
-import { holdRequest } from '../../../base/waiting/index.js';
-import { responseFailureOf, statusOf, tryClassify } from '../http-answers.js';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { isOutOfTime, quorateCauseOf } from '../verdict.js';
-import { gradient2, type ConcurrencyAlgorithm } from './algorithm.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
+import { failedBeforeSending } from '../../../base/core/network-errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { causesOf, isResourceExhausted } from '../../../base/core/reason.ts';
+import { ignoreRejection } from '../../../base/core/callback-results.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { holdRequest } from '../../../base/waiting/index.ts';
+import { responseFailureOf, statusOf, tryClassify } from '../http-answers.ts';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
+import { isOutOfTime, quorateCauseOf } from '../verdict.ts';
+import { gradient2, type ConcurrencyAlgorithm } from './algorithm.ts';
 
 /** Options of {@link ConcurrencyLimiter}. */
 export interface ConcurrencyLimiterOptions {

@@ -3,9 +3,9 @@
  * against it, and a key's "debt" is the time until its full limit is available again. A "pooled" store uses connections
  * from the user's pool, so it gets only one request at a time.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { OverloadedError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { OverloadedError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
 import {
   Deadlines,
   deferred,
@@ -16,10 +16,10 @@ import {
   soon,
   unlessAborted,
   type Deferred,
-} from '../../../base/waiting/index.js';
-import { RefusedError } from '../policy.js';
-import { MAX_DEBT_MS } from '../limits/debt.js';
-import { debtAfter, allowedCalls, type Charge, type LimitStore } from './limit-store.js';
+} from '../../../base/waiting/index.ts';
+import { RefusedError } from '../policy.ts';
+import { MAX_DEBT_MS } from '../limits/debt.ts';
+import { debtAfter, allowedCalls, type Charge, type LimitStore } from './limit-store.ts';
 
 /** The store's decision on one call. */
 export interface LimitDecision {

@@ -1,13 +1,13 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import type { LimitAlgorithm, RateRule } from '../limits/algorithm.js';
-import { gcraWithDebt } from '../limits/gcra.js';
-import { RateLimiter, type RateLimiterOptions, type RateLimiterStatus } from '../limits/rate-limiter.js';
-import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.js';
-import type { CallOptions, Policy, Task } from '../policy.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import type { LimitAlgorithm, RateRule } from '../limits/algorithm.ts';
+import { gcraWithDebt } from '../limits/gcra.ts';
+import { RateLimiter, type RateLimiterOptions, type RateLimiterStatus } from '../limits/rate-limiter.ts';
+import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.ts';
+import type { CallOptions, Policy, Task } from '../policy.ts';
 
 /** Options of {@link DividedRateLimiter}. */
 export interface DividedRateLimiterOptions extends Omit<RateLimiterOptions, 'algorithm'>, ReportOptions {

@@ -1,8 +1,8 @@
 /** An adapter that lets the `express-rate-limit` middleware keep its counts in a shared rate limiter. */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { dateAfter, systemClock } from '../../../base/core/system.js';
-import { KeyedNumbers } from '../limits/keyed-numbers.js';
-import type { SharedRateLimiter } from './shared-rate-limiter.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { dateAfter, systemClock } from '../../../base/core/system.ts';
+import { KeyedNumbers } from '../limits/keyed-numbers.ts';
+import type { SharedRateLimiter } from './shared-rate-limiter.ts';
 
 /** The usage of a key, in the form that `express-rate-limit` expects. */
 export interface ExpressRateLimitHits {

@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { RateRule } from '../limits/algorithm.js';
-import { MAX_DEBT_MS } from '../limits/debt.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { RateRule } from '../limits/algorithm.ts';
+import { MAX_DEBT_MS } from '../limits/debt.ts';
 
 /*
  * The interface between the shared rate limiters and their stores (Redis or SQL). The limiters use GCRA, a form of

@@ -1,12 +1,12 @@
-import { crc32 } from '../../../base/core/crc32.js';
-import { describeValue } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { warn } from '../../../base/core/report.js';
-import { encoder } from '../../../base/core/utf8.js';
-import type { RateRule } from '../limits/algorithm.js';
-import { escapeKey, isValidName, prefixOf, VALID_NAME, type Charge } from './limit-store.js';
-import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
-import { parseDebt, DEFAULT_PREFIX, RedisStore } from './redis-store.js';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { describeValue } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { warn } from '../../../base/core/report.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import type { RateRule } from '../limits/algorithm.ts';
+import { escapeKey, isValidName, prefixOf, VALID_NAME, type Charge } from './limit-store.ts';
+import type { RedisRateLimiterOptions } from './redis-rate-limiter.ts';
+import { parseDebt, DEFAULT_PREFIX, RedisStore } from './redis-store.ts';
 
 /*
  * Compatibility: the Redis store of a rate limiter without a `name` (deprecated), which must share its counts with

@@ -1,15 +1,15 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { RateRule } from '../limits/algorithm.js';
-import type { RateLimitResult } from '../limits/result.js';
-import { prefixOf } from './limit-store.js';
-import { validNameOf, UnnamedRedisStore } from './redis-compat.js';
-import { RedisStore } from './redis-store.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { RateRule } from '../limits/algorithm.ts';
+import type { RateLimitResult } from '../limits/result.ts';
+import { prefixOf } from './limit-store.ts';
+import { validNameOf, UnnamedRedisStore } from './redis-compat.ts';
+import { RedisStore } from './redis-store.ts';
 import {
   SHARED_KEYS,
   SharedRateLimiter,
   type SharedRateLimiterOptions,
   type SharedRateLimiterStatus,
-} from './shared-rate-limiter.js';
+} from './shared-rate-limiter.ts';
 
 /** The part of a Redis client that the limiter needs. An `ioredis` client implements it. */
 export interface ScriptClient {

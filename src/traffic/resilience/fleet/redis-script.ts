@@ -1,7 +1,7 @@
 /** Runs Lua scripts on the user's Redis client, with EVALSHA where possible. */
-import { reasonOf } from '../../../base/core/reason.js';
-import { sha1 } from '../../../base/core/system.js';
-import type { NodeRedisClient, ScriptClient } from './redis-rate-limiter.js';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { sha1 } from '../../../base/core/system.ts';
+import type { NodeRedisClient, ScriptClient } from './redis-rate-limiter.ts';
 
 type EvalShaClient = ScriptClient & { readonly evalsha: ScriptClient['eval'] };
 

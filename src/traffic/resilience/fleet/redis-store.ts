@@ -2,12 +2,12 @@
  * The Redis storage of `RedisRateLimiter`. Each key holds the time at which its full limit is available again, and the
  * time until then is the key's "debt". A Lua script adds the cost of allowed calls to it atomically.
  */
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { debtCeiling, escapeKey, type Charge, type LimitStore } from './limit-store.js';
-import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
-import { RedisScript } from './redis-script.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { debtCeiling, escapeKey, type Charge, type LimitStore } from './limit-store.ts';
+import type { RedisRateLimiterOptions } from './redis-rate-limiter.ts';
+import { RedisScript } from './redis-script.ts';
 
 export const DEFAULT_PREFIX = 'quorate:limit:';
 

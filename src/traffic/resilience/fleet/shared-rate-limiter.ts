@@ -1,16 +1,16 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkBoolean, checkNumber, pickOptions } from '../../../base/core/options.js';
-import { reporter } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import { checkCharge, type RateRule } from '../limits/algorithm.js';
-import { KeyedNumbers } from '../limits/keyed-numbers.js';
-import { readRule } from '../limits/rate-limiter.js';
-import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.js';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.js';
-import { ChargeBatcher, type LimitDecision } from './charge-batcher.js';
-import { debtCeiling, type LimitStore } from './limit-store.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkBoolean, checkNumber, pickOptions } from '../../../base/core/options.ts';
+import { reporter } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { checkCharge, type RateRule } from '../limits/algorithm.ts';
+import { KeyedNumbers } from '../limits/keyed-numbers.ts';
+import { readRule } from '../limits/rate-limiter.ts';
+import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
+import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.ts';
+import { ChargeBatcher, type LimitDecision } from './charge-batcher.ts';
+import { debtCeiling, type LimitStore } from './limit-store.ts';
 
 /** The options that `RedisRateLimiter` and `SqlRateLimiter` share. */
 export interface SharedRateLimiterOptions extends DividedRateLimiterOptions {

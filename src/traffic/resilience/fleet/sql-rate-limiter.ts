@@ -1,9 +1,9 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { Database } from '../../../io/sql/database.js';
-import type { SqlTable } from '../../../io/sql/table.js';
-import { prefixOf } from './limit-store.js';
-import { SHARED_KEYS, SharedRateLimiter, type SharedRateLimiterOptions } from './shared-rate-limiter.js';
-import { limitTable, SqlStore } from './sql-store.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import type { Database } from '../../../io/sql/database.ts';
+import type { SqlTable } from '../../../io/sql/table.ts';
+import { prefixOf } from './limit-store.ts';
+import { SHARED_KEYS, SharedRateLimiter, type SharedRateLimiterOptions } from './shared-rate-limiter.ts';
+import { limitTable, SqlStore } from './sql-store.ts';
 
 /** Options of {@link SqlRateLimiter}. */
 export interface SqlRateLimiterOptions extends SharedRateLimiterOptions {

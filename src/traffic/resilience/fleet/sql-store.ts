@@ -2,20 +2,20 @@
  * The SQL storage of `SqlRateLimiter`. Each row holds the time at which a key's full limit is available again, and the
  * time until then is the key's "debt". A "charge" adds the cost of one or more calls to that debt.
  */
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError } from '../../../base/core/errors.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { checkClock, sha256 } from '../../../base/core/system.js';
-import { autocommitWrite } from '../../../io/sql/autocommit.js';
-import type { Database, SqlDialect } from '../../../io/sql/database.js';
-import { classifySqlError } from '../../../io/sql/errors.js';
-import { markPrepared } from '../../../io/sql/prepared.js';
-import type { Query, Row } from '../../../io/sql/query.js';
-import { scopeToCall } from '../../../io/sql/pool-share.js';
-import { statement, type Statement } from '../../../io/sql/statement.js';
-import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.js';
-import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
-import { debtAfter, debtCeiling, escapeKey, type Charge, type LimitStore } from './limit-store.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { checkClock, sha256 } from '../../../base/core/system.ts';
+import { autocommitWrite } from '../../../io/sql/autocommit.ts';
+import type { Database, SqlDialect } from '../../../io/sql/database.ts';
+import { classifySqlError } from '../../../io/sql/errors.ts';
+import { markPrepared } from '../../../io/sql/prepared.ts';
+import type { Query, Row } from '../../../io/sql/query.ts';
+import { scopeToCall } from '../../../io/sql/pool-share.ts';
+import { statement, type Statement } from '../../../io/sql/statement.ts';
+import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.ts';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
+import { debtAfter, debtCeiling, escapeKey, type Charge, type LimitStore } from './limit-store.ts';
 
 /**
  * A SQL expression for the current time in microseconds since the Unix epoch. On PostgreSQL it keeps advancing while a

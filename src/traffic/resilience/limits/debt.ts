@@ -1,4 +1,4 @@
-import type { LimitAlgorithm } from './algorithm.js';
+import type { LimitAlgorithm } from './algorithm.ts';
 
 /** A {@link LimitAlgorithm} whose keys can be charged beyond their limit. */
 export interface DebtAlgorithm extends LimitAlgorithm {

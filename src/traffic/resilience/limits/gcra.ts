@@ -1,4 +1,4 @@
-import type { LimitAlgorithm, RateRule } from './algorithm.js';
+import type { LimitAlgorithm, RateRule } from './algorithm.ts';
 
 /**
  * The generic cell rate algorithm, equivalent to a token bucket: calls pass at an even pace, and `burst` calls may pass

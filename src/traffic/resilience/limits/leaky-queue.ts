@@ -1,8 +1,8 @@
-import { LinkedMap } from '../../../base/collections/linked-map.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { ClosedError, OverloadedError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
+import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { ClosedError, OverloadedError } from '../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
 import {
   Deadlines,
   deferred,
@@ -10,9 +10,9 @@ import {
   timerBackup,
   watchTimeout,
   type Deferred,
-} from '../../../base/waiting/index.js';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { KeyedNumbers } from './keyed-numbers.js';
+} from '../../../base/waiting/index.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
+import { KeyedNumbers } from './keyed-numbers.ts';
 
 /** Options of {@link LeakyQueue}. */
 export interface LeakyQueueOptions {

@@ -1,14 +1,14 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { checkCharge, type LimitAlgorithm, type RateRule } from './algorithm.js';
-import { withDebt, type DebtAlgorithm } from './debt.js';
-import { gcra } from './gcra.js';
-import { KeyedNumbers } from './keyed-numbers.js';
-import { resultOf, type RateLimitResult, type RateLimitState } from './result.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
+import { checkCharge, type LimitAlgorithm, type RateRule } from './algorithm.ts';
+import { withDebt, type DebtAlgorithm } from './debt.ts';
+import { gcra } from './gcra.ts';
+import { KeyedNumbers } from './keyed-numbers.ts';
+import { resultOf, type RateLimitResult, type RateLimitState } from './result.ts';
 
 /** Options of {@link RateLimiter}. */
 export interface RateLimiterOptions {

@@ -1,4 +1,4 @@
-import { refuseBurst, type LimitAlgorithm, type RateRule } from './algorithm.js';
+import { refuseBurst, type LimitAlgorithm, type RateRule } from './algorithm.ts';
 
 /**
  * Offsets in a key's state: the window of its last call, and the call counts of that window and the previous window.

@@ -1,4 +1,4 @@
-import { refuseBurst, type LimitAlgorithm, type RateRule } from './algorithm.js';
+import { refuseBurst, type LimitAlgorithm, type RateRule } from './algorithm.ts';
 
 /** Offsets in a key's state: the ring index of the oldest call, the call count, and the ring buffer of call times. */
 const [OLDEST, COUNT, TIMES] = [0, 1, 2];

@@ -1,14 +1,14 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
-import type { Clock } from '../../../base/core/clock.js';
-import type { QuorateError } from '../../../base/core/errors.js';
-import type { Report } from '../../../base/core/report.js';
-import { BUDGET_BYTES } from '../budget.js';
-import { toPublicError, tooManyCallsError } from '../errors.js';
-import { MessageMemory } from '../memory.js';
-import { OpenCalls } from '../open-calls.js';
-import type { RpcServer } from '../server.js';
-import { parseTimeout } from './fields.js';
-import { GrpcCall, type CallSettings } from './incoming-call.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { QuorateError } from '../../../base/core/errors.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { BUDGET_BYTES } from '../budget.ts';
+import { toPublicError, tooManyCallsError } from '../errors.ts';
+import { MessageMemory } from '../memory.ts';
+import { OpenCalls } from '../open-calls.ts';
+import type { RpcServer } from '../server.ts';
+import { parseTimeout } from './fields.ts';
+import { GrpcCall, type CallSettings } from './incoming-call.ts';
 
 /** The limits of a server. */
 interface CallLimits extends Pick<CallSettings, 'maxMessageBytes' | 'compresses'> {

@@ -1,12 +1,12 @@
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber } from '../../../base/core/options.js';
-import type { MemberSource } from '../../members/member-source.js';
-import type { RpcClientOptions } from '../client.js';
-import type { CallCodec } from '../codecs.js';
-import { checkSharedOptions, TIMEOUT_RANGE, type SharedSettings } from './server-options.js';
-import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import type { MemberSource } from '../../members/member-source.ts';
+import type { RpcClientOptions } from '../client.ts';
+import type { CallCodec } from '../codecs.ts';
+import { checkSharedOptions, TIMEOUT_RANGE, type SharedSettings } from './server-options.ts';
+import { checkGrpcTls, type GrpcTlsOptions } from './tls.ts';
 
 /** Options of {@link grpcClient}. Options shared with `rpcClient` have the same meaning. */
 export interface GrpcClientOptions extends Omit<

@@ -1,24 +1,24 @@
 import { AsyncResource } from 'node:async_hooks';
 import { constants, type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
-import { callListeners } from '../../../base/core/call-listener.js';
-import type { Cancel } from '../../../base/core/clock.js';
-import { QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { isNativePromise } from '../../../base/core/realms.js';
-import { systemClock } from '../../../base/core/system.js';
-import { deferred, holdProcess, onAbort } from '../../../base/waiting/index.js';
-import { RequestError } from '../../../io/requests/request.js';
-import { MIN_TIMEOUT_MS, type Attempt } from '../attempts.js';
-import { decodeOutput, type MethodCodecs } from '../codecs.js';
-import { metadataOf } from '../header-metadata.js';
-import type { OpenCalls } from '../open-calls.js';
-import { errorOfStatus, type GrpcStatus } from '../status.js';
-import type { GrpcSettings } from './client-options.js';
-import type { Connection } from './connection.js';
-import { formatTimeout, parseStatus } from './fields.js';
-import { frameMessage, IncomingMessages, writeMessage } from './messages.js';
-import { errorOfEnd, errorOfHead, refusalOf } from './stream-errors.js';
-import { OutgoingItems } from './outgoing-items.js';
+import { callListeners } from '../../../base/core/call-listener.ts';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { QuorateError, TimeoutError } from '../../../base/core/errors.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { isNativePromise } from '../../../base/core/realms.ts';
+import { systemClock } from '../../../base/core/system.ts';
+import { deferred, holdProcess, onAbort } from '../../../base/waiting/index.ts';
+import { RequestError } from '../../../io/requests/request.ts';
+import { MIN_TIMEOUT_MS, type Attempt } from '../attempts.ts';
+import { decodeOutput, type MethodCodecs } from '../codecs.ts';
+import { metadataOf } from '../header-metadata.ts';
+import type { OpenCalls } from '../open-calls.ts';
+import { errorOfStatus, type GrpcStatus } from '../status.ts';
+import type { GrpcSettings } from './client-options.ts';
+import type { Connection } from './connection.ts';
+import { formatTimeout, parseStatus } from './fields.ts';
+import { frameMessage, IncomingMessages, writeMessage } from './messages.ts';
+import { errorOfEnd, errorOfHead, refusalOf } from './stream-errors.ts';
+import { OutgoingItems } from './outgoing-items.ts';
 
 /** The path, content type and codecs used to call a method. */
 export interface GrpcTarget {

@@ -1,32 +1,32 @@
-import type { ReadyOptions } from '../../../io/requests/ready-options.js';
-import { parseAddress } from '../../../base/core/address.js';
-import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
-import { isRecord } from '../../../base/core/members.js';
-import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { reporter, redirectWarnings, type Report, type WarnOnce } from '../../../base/core/report.js';
-import { skipsInvalid } from '../../members/follow-source.js';
-import { Attempts, type Attempt, type AttemptsOptions } from '../attempts.js';
-import { checkClientOptions, type ResolvedClientOptions } from '../client-options.js';
-import { encodeMessage, withWarnings, preferredCodecs, type CallCodec } from '../codecs.js';
-import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
-import { withMetadata } from '../header-metadata.js';
-import { OpenCalls } from '../open-calls.js';
-import type { OutgoingCall } from '../outgoing-call.js';
-import { RpcServerList, type ServerAddresses } from '../servers.js';
-import { serviceClient, type ServiceClient } from '../service-client.js';
-import { isAnyIterable } from '../streams/send-each.js';
+import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
+import { parseAddress } from '../../../base/core/address.ts';
+import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
+import { isRecord } from '../../../base/core/members.ts';
+import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { reporter, redirectWarnings, type Report, type WarnOnce } from '../../../base/core/report.ts';
+import { skipsInvalid } from '../../members/follow-source.ts';
+import { Attempts, type Attempt, type AttemptsOptions } from '../attempts.ts';
+import { checkClientOptions, type ResolvedClientOptions } from '../client-options.ts';
+import { encodeMessage, withWarnings, preferredCodecs, type CallCodec } from '../codecs.ts';
+import { streamsInput, type Methods, type ServiceDefinition } from '../contract.ts';
+import { withMetadata } from '../header-metadata.ts';
+import { OpenCalls } from '../open-calls.ts';
+import type { OutgoingCall } from '../outgoing-call.ts';
+import { RpcServerList, type ServerAddresses } from '../servers.ts';
+import { serviceClient, type ServiceClient } from '../service-client.ts';
+import { isAnyIterable } from '../streams/send-each.ts';
 import {
   checkGrpcOptions,
   createClientTlsContext,
   type GrpcClientOptions,
   type GrpcSettings,
-} from './client-options.js';
-import { ClientStream, type GrpcTarget } from './client-stream.js';
-import { Connections, type GrpcConnectionStatus } from './connections.js';
-import { grpcTypeOf } from './fields.js';
-import { ENCODINGS } from './messages.js';
-import { OutgoingItems } from './outgoing-items.js';
-import type { GrpcTlsOptions } from './tls.js';
+} from './client-options.ts';
+import { ClientStream, type GrpcTarget } from './client-stream.ts';
+import { Connections, type GrpcConnectionStatus } from './connections.ts';
+import { grpcTypeOf } from './fields.ts';
+import { ENCODINGS } from './messages.ts';
+import { OutgoingItems } from './outgoing-items.ts';
+import type { GrpcTlsOptions } from './tls.ts';
 
 /** The state and counts of a {@link GrpcClient}. */
 export interface GrpcClientStatus {

@@ -1,16 +1,16 @@
 import { connect, type ClientHttp2Session, type Settings } from 'node:http2';
 import { connect as connectPlain, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectSecure } from 'node:tls';
-import { parseAddress } from '../../../base/core/address.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { ClosedError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { Report } from '../../../base/core/report.js';
-import { onDeadline } from '../../../base/waiting/index.js';
-import type { GrpcSettings } from './client-options.js';
-import type { ClientStream } from './client-stream.js';
-import { keepAlive, TCP_KEEP_ALIVE_MS } from './keep-alive.js';
-import { CONNECTION_WINDOW, sessionOptions } from './sessions.js';
+import { parseAddress } from '../../../base/core/address.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { ClosedError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { onDeadline } from '../../../base/waiting/index.ts';
+import type { GrpcSettings } from './client-options.ts';
+import type { ClientStream } from './client-stream.ts';
+import { keepAlive, TCP_KEEP_ALIVE_MS } from './keep-alive.ts';
+import { CONNECTION_WINDOW, sessionOptions } from './sessions.ts';
 
 /** The settings that all connections of a client share. */
 export interface ConnectionOptions {

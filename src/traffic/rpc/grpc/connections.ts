@@ -1,6 +1,6 @@
-import { ClosedError, type QuorateError } from '../../../base/core/errors.js';
-import { backOffMs } from '../../../base/waiting/index.js';
-import { Connection, type ConnectionOptions } from './connection.js';
+import { ClosedError, type QuorateError } from '../../../base/core/errors.ts';
+import { backOffMs } from '../../../base/waiting/index.ts';
+import { Connection, type ConnectionOptions } from './connection.ts';
 
 /** The state of a client's connection to one server. */
 export interface GrpcConnectionStatus {

@@ -1,10 +1,10 @@
 /** Formats and parses the gRPC headers and trailers: the content type, the timeout and the status. */
 import type { IncomingHttpHeaders } from 'node:http2';
-import { MalformedError } from '../../../base/core/errors.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { PROTOBUF_TYPE } from '../codecs.js';
-import { messageCodec } from '../protobuf/messages.js';
-import { type GrpcStatus, type StatusDetail } from '../status.js';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { PROTOBUF_TYPE } from '../codecs.ts';
+import { messageCodec } from '../protobuf/messages.ts';
+import { type GrpcStatus, type StatusDetail } from '../status.ts';
 
 /** Converts a codec's content type to gRPC's: `application/json` becomes `application/grpc+json`. */
 export function grpcTypeOf(codecType: string): string {

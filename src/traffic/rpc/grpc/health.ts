@@ -1,10 +1,10 @@
 /** The standard gRPC health checking service, `grpc.health.v1.Health`. */
-import { Feed } from '../../../base/waiting/index.js';
-import { RequestError } from '../../../io/requests/request.js';
-import { PROTOBUF_TYPE } from '../codecs.js';
-import { defineService, method, type } from '../contract.js';
-import { messageCodec } from '../protobuf/messages.js';
-import { implement, type Implementation } from '../routes.js';
+import { Feed } from '../../../base/waiting/index.ts';
+import { RequestError } from '../../../io/requests/request.ts';
+import { PROTOBUF_TYPE } from '../codecs.ts';
+import { defineService, method, type } from '../contract.ts';
+import { messageCodec } from '../protobuf/messages.ts';
+import { implement, type Implementation } from '../routes.ts';
 
 interface HealthRequest {
   readonly service?: string;

@@ -1,18 +1,18 @@
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
-import { isNativePromise } from '../../../base/core/realms.js';
-import { SMALL_BYTES } from '../budget.js';
-import { PROTOBUF_TYPE, unsupportedTypeError, type MethodCodecs } from '../codecs.js';
-import { streamsInput } from '../contract.js';
-import { cancelledError, statedOutcome, toPublicError } from '../errors.js';
-import { checkedFields, metadataOf, validOrEmpty, withMetadata } from '../header-metadata.js';
-import { CALL_ENDED_ERROR, IncomingCall, type ServerResources } from '../incoming-call.js';
-import { checkEncoding, readSingleMessage } from '../message-reader.js';
-import type { Metadata } from '../metadata.js';
-import { standardCodecsOf, type Route } from '../routes.js';
-import type { RpcServer } from '../server.js';
-import { statusOf } from '../status.js';
-import { codecTypeOf, grpcTypeOf, MAX_DETAIL_BYTES, statusFields } from './fields.js';
-import { ENCODINGS, frameMessage, IncomingMessages, writeMessage } from './messages.js';
+import { isNativePromise } from '../../../base/core/realms.ts';
+import { SMALL_BYTES } from '../budget.ts';
+import { PROTOBUF_TYPE, unsupportedTypeError, type MethodCodecs } from '../codecs.ts';
+import { streamsInput } from '../contract.ts';
+import { cancelledError, statedOutcome, toPublicError } from '../errors.ts';
+import { checkedFields, metadataOf, validOrEmpty, withMetadata } from '../header-metadata.ts';
+import { CALL_ENDED_ERROR, IncomingCall, type ServerResources } from '../incoming-call.ts';
+import { checkEncoding, readSingleMessage } from '../message-reader.ts';
+import type { Metadata } from '../metadata.ts';
+import { standardCodecsOf, type Route } from '../routes.ts';
+import type { RpcServer } from '../server.ts';
+import { statusOf } from '../status.ts';
+import { codecTypeOf, grpcTypeOf, MAX_DETAIL_BYTES, statusFields } from './fields.ts';
+import { ENCODINGS, frameMessage, IncomingMessages, writeMessage } from './messages.ts';
 
 /** The settings and functions that all calls of a gRPC server share. */
 export interface CallSettings extends ServerResources {

@@ -1,7 +1,7 @@
 import type { Http2Session } from 'node:http2';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { TimeoutError } from '../../../base/core/errors.js';
-import { onDeadline } from '../../../base/waiting/index.js';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { TimeoutError } from '../../../base/core/errors.ts';
+import { onDeadline } from '../../../base/waiting/index.ts';
 
 /**
  * The idle time before the OS sends TCP keep-alive probes. They also work after a GOAWAY, when Node.js sends no pings.

@@ -2,8 +2,8 @@
 import type { Http2Stream } from 'node:http2';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
-import { COMPRESSED, envelope, EnvelopeReader } from '../envelopes.js';
-import { MessageReader, type MessageLimits } from '../message-reader.js';
+import { COMPRESSED, envelope, EnvelopeReader } from '../envelopes.ts';
+import { MessageReader, type MessageLimits } from '../message-reader.ts';
 
 /** The value of `grpc-accept-encoding`. */
 export const ENCODINGS = 'identity,gzip';

@@ -1,5 +1,5 @@
-import type { Report } from '../../../base/core/report.js';
-import type { OutgoingCall } from '../outgoing-call.js';
+import type { Report } from '../../../base/core/report.ts';
+import type { OutgoingCall } from '../outgoing-call.ts';
 
 /** The size of the retry buffer, and the overhead charged per item. */
 const [MAX_BUFFERED_BYTES, ITEM_BYTES] = [256 << 10, 64];

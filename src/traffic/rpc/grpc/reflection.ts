@@ -2,13 +2,13 @@
  * The gRPC server reflection service, through which tools such as grpcurl discover a server's services and message
  * types.
  */
-import { PROTOBUF_TYPE } from '../codecs.js';
-import { defineService, method, type } from '../contract.js';
-import { describeFiles } from '../protobuf/descriptors/files.js';
-import { fileDescriptorCodec, symbolsOf, type Descriptor } from '../protobuf/descriptors/format.js';
-import { messageCodec } from '../protobuf/messages.js';
-import { implement, type Implementation, type Route } from '../routes.js';
-import { errorDetailsFiles, healthFile, reflectionFields, reflectionFile } from './standard-files.js';
+import { PROTOBUF_TYPE } from '../codecs.ts';
+import { defineService, method, type } from '../contract.ts';
+import { describeFiles } from '../protobuf/descriptors/files.ts';
+import { fileDescriptorCodec, symbolsOf, type Descriptor } from '../protobuf/descriptors/format.ts';
+import { messageCodec } from '../protobuf/messages.ts';
+import { implement, type Implementation, type Route } from '../routes.ts';
+import { errorDetailsFiles, healthFile, reflectionFields, reflectionFile } from './standard-files.ts';
 
 const PACKAGES = ['grpc.reflection.v1', 'grpc.reflection.v1alpha'];
 

@@ -1,16 +1,16 @@
-import type { HostPort } from '../../../base/core/address.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import type { HostPort } from '../../../base/core/address.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 import {
   checkBoolean,
   checkFunction,
   checkNumber,
   checkOptions,
   checkOptionKeysStrict,
-} from '../../../base/core/options.js';
-import type { ReportOptions } from '../../../base/core/report.js';
-import { checkListen } from '../../../io/transport/tcp/address.js';
-import type { FetchHandler } from '../../http/node/fetch-listener.js';
-import { checkGrpcTls, type GrpcTlsOptions, type TlsContext } from './tls.js';
+} from '../../../base/core/options.ts';
+import type { ReportOptions } from '../../../base/core/report.ts';
+import { checkListen } from '../../../io/transport/tcp/address.ts';
+import type { FetchHandler } from '../../http/node/fetch-listener.ts';
+import { checkGrpcTls, type GrpcTlsOptions, type TlsContext } from './tls.ts';
 
 /** Options of {@link openGrpcServer}. */
 export interface GrpcServerOptions extends ReportOptions {

@@ -1,25 +1,25 @@
 import { createServer, type Server } from 'node:http';
 import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { formatAddress } from '../../../base/core/address.js';
-import { isInstance } from '../../../base/core/copies.js';
-import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
-import { checkBoolean, pickOptions } from '../../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { onAbort, waitAtMost } from '../../../base/waiting/index.js';
-import { listen } from '../../../io/transport/tcp/address.js';
-import { fetchListener } from '../../http/node/fetch-listener.js';
-import { GracefulServer } from '../../http/node/graceful-server.js';
-import { PROTOBUF_TYPE } from '../codecs.js';
-import { markIncomingError } from '../errors.js';
-import { RpcServer } from '../server.js';
-import { GrpcServerCalls } from './calls.js';
-import { Health } from './health.js';
-import { shareWithHttp2 } from './shared-port.js';
-import { reflectionServices } from './reflection.js';
-import { checkServerOptions, type GrpcServerOptions, type ServerSettings } from './server-options.js';
-import { Http2Sessions } from './sessions.js';
-import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
+import { formatAddress } from '../../../base/core/address.ts';
+import { isInstance } from '../../../base/core/copies.ts';
+import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
+import { checkBoolean, pickOptions } from '../../../base/core/options.ts';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { onAbort, waitAtMost } from '../../../base/waiting/index.ts';
+import { listen } from '../../../io/transport/tcp/address.ts';
+import { fetchListener } from '../../http/node/fetch-listener.ts';
+import { GracefulServer } from '../../http/node/graceful-server.ts';
+import { PROTOBUF_TYPE } from '../codecs.ts';
+import { markIncomingError } from '../errors.ts';
+import { RpcServer } from '../server.ts';
+import { GrpcServerCalls } from './calls.ts';
+import { Health } from './health.ts';
+import { shareWithHttp2 } from './shared-port.ts';
+import { reflectionServices } from './reflection.ts';
+import { checkServerOptions, type GrpcServerOptions, type ServerSettings } from './server-options.ts';
+import { Http2Sessions } from './sessions.ts';
+import { checkGrpcTls, type GrpcTlsOptions } from './tls.ts';
 
 /** The state and counts of a {@link GrpcServer}. */
 export interface GrpcServerStatus {

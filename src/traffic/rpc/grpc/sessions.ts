@@ -2,12 +2,12 @@ import { createServer, Http2ServerRequest, Http2ServerResponse } from 'node:http
 import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream, SessionOptions, Settings } from 'node:http2';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { systemRandom } from '../../../base/core/system.js';
-import { after } from '../../../base/waiting/index.js';
-import { namesIn } from '../../../io/transport/tcp/certificate.js';
-import { remoteAddressOf } from '../../http/node-requests.js';
-import { codecTypeOf } from './fields.js';
-import { keepAlive, TCP_KEEP_ALIVE_MS, type KeepAliveOptions } from './keep-alive.js';
+import { systemRandom } from '../../../base/core/system.ts';
+import { after } from '../../../base/waiting/index.ts';
+import { namesIn } from '../../../io/transport/tcp/certificate.ts';
+import { remoteAddressOf } from '../../http/node-requests.ts';
+import { codecTypeOf } from './fields.ts';
+import { keepAlive, TCP_KEEP_ALIVE_MS, type KeepAliveOptions } from './keep-alive.ts';
 
 /** Options of {@link Http2Sessions}. */
 export interface Http2SessionsOptions {

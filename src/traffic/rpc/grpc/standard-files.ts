@@ -9,8 +9,8 @@ import {
   REPEATED,
   typeNumber,
   type Descriptor,
-} from '../protobuf/descriptors/format.js';
-import type { Fields } from '../protobuf/messages.js';
+} from '../protobuf/descriptors/format.ts';
+import type { Fields } from '../protobuf/messages.ts';
 
 /** A Protobuf field: its number, its type, and optionally `repeated` or the name of the oneof that contains it. */
 type Declaration = readonly [number: number, type: string, kind?: string];

@@ -1,10 +1,10 @@
 /** The errors of gRPC calls that fail at the HTTP/2 level, without a `grpc-status` from the server. */
 import { constants, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
-import { QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { RequestError } from '../../../io/requests/request.js';
-import type { Connection } from './connection.js';
-import { codecTypeOf } from './fields.js';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { RequestError } from '../../../io/requests/request.ts';
+import type { Connection } from './connection.ts';
+import { codecTypeOf } from './fields.ts';
 
 /**
  * gRPC's standard mapping from HTTP statuses to error codes. Such statuses come from proxies, so it is unknown whether

@@ -1,10 +1,10 @@
 /** Reads and writes the bodies of RPC calls over HTTP, as web streams. */
-import { ByteCollector, readBody } from '../../../base/core/body.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { soon } from '../../../base/waiting/index.js';
-import type { Envelope, Framing } from '../envelopes.js';
-import { MessageReader, type MessageLimits } from '../message-reader.js';
+import { ByteCollector, readBody } from '../../../base/core/body.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { soon } from '../../../base/waiting/index.ts';
+import type { Envelope, Framing } from '../envelopes.ts';
+import { MessageReader, type MessageLimits } from '../message-reader.ts';
 
 /** The buffer size of a streamed body, in bytes. A single item may exceed it. */
 const BUFFERED_BYTES = 1 << 16;

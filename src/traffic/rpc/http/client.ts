@@ -1,17 +1,17 @@
 /** An RPC client that sends each call as an HTTP request with `fetch`. Streams are sent as newline-delimited JSON. */
-import { isOwnTimeout, withCallerStack } from '../../../base/core/caller-stack.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { isOwnTimeout, withCallerStack } from '../../../base/core/caller-stack.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
 import {
   checkFunction,
   checkLiveList,
   checkNumber,
   checkOptionKeys,
   checkOptions,
-} from '../../../base/core/options.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { warnOnce } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
+} from '../../../base/core/options.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { warnOnce } from '../../../base/core/report.ts';
+import { checkClock } from '../../../base/core/system.ts';
 import {
   deferred,
   Interruptible,
@@ -19,9 +19,9 @@ import {
   unlessAborted,
   watchTimeout,
   type Deferred,
-} from '../../../base/waiting/index.js';
-import type { Fetch } from '../../http/balanced-fetch.js';
-import { callTimeouts } from '../../http/failed-calls.js';
+} from '../../../base/waiting/index.ts';
+import type { Fetch } from '../../http/balanced-fetch.ts';
+import { callTimeouts } from '../../http/failed-calls.ts';
 import {
   checkCodecs,
   COMMON_CODECS,
@@ -30,19 +30,19 @@ import {
   preferredCodecs,
   type CallCodec,
   type MethodCodecs,
-} from '../codecs.js';
-import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
-import { markCallError } from '../errors.js';
-import { acceptsParsed } from '../exact-wire.js';
-import { json, mappingOf, type JsonMapping } from '../json.js';
-import { formatMetadata } from '../metadata.js';
-import type { Middleware } from '../middleware.js';
-import { Negotiation } from '../negotiation.js';
-import { checkJsonInput, type OutgoingCall } from '../outgoing-call.js';
-import { serviceClient, type ServiceClient } from '../service-client.js';
-import { sendEach } from '../streams/send-each.js';
-import { BodyWriter } from './bodies.js';
-import { LIMITED_LINES, encodeLine, LINES_TYPE, createLineReader, MAX_ITEM_BYTES, parseLine } from './lines.js';
+} from '../codecs.ts';
+import { streamsInput, type Methods, type ServiceDefinition } from '../contract.ts';
+import { markCallError } from '../errors.ts';
+import { acceptsParsed } from '../exact-wire.ts';
+import { json, mappingOf, type JsonMapping } from '../json.ts';
+import { formatMetadata } from '../metadata.ts';
+import type { Middleware } from '../middleware.ts';
+import { Negotiation } from '../negotiation.ts';
+import { checkJsonInput, type OutgoingCall } from '../outgoing-call.ts';
+import { serviceClient, type ServiceClient } from '../service-client.ts';
+import { sendEach } from '../streams/send-each.ts';
+import { BodyWriter } from './bodies.ts';
+import { LIMITED_LINES, encodeLine, LINES_TYPE, createLineReader, MAX_ITEM_BYTES, parseLine } from './lines.ts';
 import {
   callError,
   readErrorResponse,
@@ -54,7 +54,7 @@ import {
   TIMEOUT_HEADER,
   contentTypeOf,
   writeValue,
-} from './wire.js';
+} from './wire.ts';
 
 /** Options of {@link httpClient}. */
 export interface HttpClientOptions {

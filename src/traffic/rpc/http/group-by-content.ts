@@ -1,4 +1,4 @@
-import { checkList, checkOptions } from '../../../base/core/options.js';
+import { checkList, checkOptions } from '../../../base/core/options.ts';
 import {
   escapeBytes,
   fieldValue,
@@ -6,7 +6,7 @@ import {
   hasGetMethod,
   splitTarget,
   type HttpRequest,
-} from '../../balancer/keys/http-request.js';
+} from '../../balancer/keys/http-request.ts';
 
 /** Routes requests to a group of servers. A request must match every condition that the rule sets. */
 export interface ContentRule<Group> {

@@ -1,15 +1,15 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type LogOptions } from '../../../base/core/report.js';
-import { RequestError } from '../../../io/requests/request.js';
-import { JSON_TYPE } from '../codecs.js';
-import { MessageMemory } from '../memory.js';
-import type { RpcServer } from '../server.js';
-import { ConnectCall } from './connect/call.js';
-import { STREAM_TYPES, VERSION_HEADER } from './connect/wire.js';
-import { PlainCall } from './plain-call.js';
-import { CallLimit, checkPrefix } from './serving.js';
-import { contentTypeOf } from './wire.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reporter, type LogOptions } from '../../../base/core/report.ts';
+import { RequestError } from '../../../io/requests/request.ts';
+import { JSON_TYPE } from '../codecs.ts';
+import { MessageMemory } from '../memory.ts';
+import type { RpcServer } from '../server.ts';
+import { ConnectCall } from './connect/call.ts';
+import { STREAM_TYPES, VERSION_HEADER } from './connect/wire.ts';
+import { PlainCall } from './plain-call.ts';
+import { CallLimit, checkPrefix } from './serving.ts';
+import { contentTypeOf } from './wire.ts';
 
 /** Options of {@link httpHandler}. */
 export interface HttpHandlerOptions extends LogOptions {

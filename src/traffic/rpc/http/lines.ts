@@ -1,11 +1,11 @@
 /** Newline-delimited JSON (NDJSON), the format of RPC streams over plain HTTP. */
-import { ByteCollector } from '../../../base/core/body.js';
-import { MalformedError, QuorateError } from '../../../base/core/errors.js';
-import type { Framing } from '../envelopes.js';
-import { json } from '../json.js';
-import type { InputQuota } from '../memory.js';
-import type { MessageReader } from '../message-reader.js';
-import { BodyMessages } from './bodies.js';
+import { ByteCollector } from '../../../base/core/body.ts';
+import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import type { Framing } from '../envelopes.ts';
+import { json } from '../json.ts';
+import type { InputQuota } from '../memory.ts';
+import type { MessageReader } from '../message-reader.ts';
+import { BodyMessages } from './bodies.ts';
 
 /** The content type of streams: a line of JSON for each item. */
 export const LINES_TYPE = 'application/x-ndjson';

@@ -1,20 +1,20 @@
-import type { Cancel } from '../../../base/core/clock.js';
-import { httpStatusOf } from '../../../base/core/error-meaning.js';
-import { redirectWarnings, type Report } from '../../../base/core/report.js';
-import { after } from '../../../base/waiting/index.js';
-import { RequestError } from '../../../io/requests/request.js';
-import { COMMON_CODECS, JSON_TYPE, unsupportedTypeError } from '../codecs.js';
-import { streamsInput, streamsOutput } from '../contract.js';
-import { cancelledError, notEncodable, toPublicError } from '../errors.js';
-import { restoreAnnouncements } from '../exact-wire.js';
-import { headerListOf, validOrEmpty, type HeaderList } from '../header-metadata.js';
-import { CALL_ENDED_ERROR } from '../incoming-call.js';
-import { checkJsonFits } from '../input-decoding.js';
-import { mappingOf } from '../json.js';
-import type { Metadata } from '../metadata.js';
-import { bodyConsumedError, BodyMessages, bodyOf, wholeBody } from './bodies.js';
-import { EMPTY_LINE, encodeLine, LINES_TYPE, createLineReader, maxItemBytesOf, parseLine } from './lines.js';
-import { FetchCall, pathOf } from './serving.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { httpStatusOf } from '../../../base/core/error-meaning.ts';
+import { redirectWarnings, type Report } from '../../../base/core/report.ts';
+import { after } from '../../../base/waiting/index.ts';
+import { RequestError } from '../../../io/requests/request.ts';
+import { COMMON_CODECS, JSON_TYPE, unsupportedTypeError } from '../codecs.ts';
+import { streamsInput, streamsOutput } from '../contract.ts';
+import { cancelledError, notEncodable, toPublicError } from '../errors.ts';
+import { restoreAnnouncements } from '../exact-wire.ts';
+import { headerListOf, validOrEmpty, type HeaderList } from '../header-metadata.ts';
+import { CALL_ENDED_ERROR } from '../incoming-call.ts';
+import { checkJsonFits } from '../input-decoding.ts';
+import { mappingOf } from '../json.ts';
+import type { Metadata } from '../metadata.ts';
+import { bodyConsumedError, BodyMessages, bodyOf, wholeBody } from './bodies.ts';
+import { EMPTY_LINE, encodeLine, LINES_TYPE, createLineReader, maxItemBytesOf, parseLine } from './lines.ts';
+import { FetchCall, pathOf } from './serving.ts';
 import {
   answerType,
   hasNoValue,
@@ -24,7 +24,7 @@ import {
   contentTypeOf,
   writeError,
   writeValue,
-} from './wire.js';
+} from './wire.ts';
 
 /** The interval between keep-alive lines in a stream. Proxies often time out after a minute of silence. */
 const KEEP_ALIVE_MS = 15_000;

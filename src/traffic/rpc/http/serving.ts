@@ -2,22 +2,22 @@
  * The parts of `httpHandler` that its two protocols, native HTTP and Connect, share: routing by path, the limit on open
  * calls, and sending the response.
  */
-import type { Cancel } from '../../../base/core/clock.js';
-import { meaningOf } from '../../../base/core/error-meaning.js';
-import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
-import { checkNumber } from '../../../base/core/options.js';
-import { retryAfterOf } from '../../../base/core/reason.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
-import { deferred, onAbort, watchTimeout } from '../../../base/waiting/index.js';
-import { RequestError } from '../../../io/requests/request.js';
-import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.js';
-import { nodeRequests, remoteAddressOf } from '../../http/node-requests.js';
-import { cancelledError, tooManyCallsError } from '../errors.js';
-import type { HeaderList } from '../header-metadata.js';
-import { IncomingCall, type ServerResources } from '../incoming-call.js';
-import type { MessageLimits } from '../message-reader.js';
-import type { RpcServer } from '../server.js';
-import { BodyWriter } from './bodies.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { meaningOf } from '../../../base/core/error-meaning.ts';
+import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.ts';
+import { checkNumber } from '../../../base/core/options.ts';
+import { retryAfterOf } from '../../../base/core/reason.ts';
+import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { deferred, onAbort, watchTimeout } from '../../../base/waiting/index.ts';
+import { RequestError } from '../../../io/requests/request.ts';
+import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.ts';
+import { nodeRequests, remoteAddressOf } from '../../http/node-requests.ts';
+import { cancelledError, tooManyCallsError } from '../errors.ts';
+import type { HeaderList } from '../header-metadata.ts';
+import { IncomingCall, type ServerResources } from '../incoming-call.ts';
+import type { MessageLimits } from '../message-reader.ts';
+import type { RpcServer } from '../server.ts';
+import { BodyWriter } from './bodies.ts';
 
 /** The advice in the error for an input that is too large. */
 const TOO_LARGE_REMEDY = 'send less, or raise maxBodyBytes of httpHandler';

@@ -1,17 +1,17 @@
 /** The wire format of quorate's native RPC protocol over HTTP: error bodies, content types and the timeout header. */
-import { readBody } from '../../../base/core/body.js';
-import type { Clock } from '../../../base/core/clock.js';
-import type { Codec } from '../../../base/core/codec.js';
-import { httpStatusOf, wasNotSent } from '../../../base/core/error-meaning.js';
-import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { wellFormed } from '../../../base/core/key.js';
-import { markRefusal, refusalField, withUnknownOutcome } from '../../../base/core/outcome.js';
-import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.js';
-import { warnOnce } from '../../../base/core/report.js';
-import { parseRetryAfter } from '../../../base/core/system.js';
-import { RequestError } from '../../../io/requests/request.js';
-import { ERROR_FIELD, parseErrorField } from '../../http/failed-calls.js';
-import { COMMON_CODECS, JSON_TYPE } from '../codecs.js';
+import { readBody } from '../../../base/core/body.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Codec } from '../../../base/core/codec.ts';
+import { httpStatusOf, wasNotSent } from '../../../base/core/error-meaning.ts';
+import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import { wellFormed } from '../../../base/core/key.ts';
+import { markRefusal, refusalField, withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.ts';
+import { warnOnce } from '../../../base/core/report.ts';
+import { parseRetryAfter } from '../../../base/core/system.ts';
+import { RequestError } from '../../../io/requests/request.ts';
+import { ERROR_FIELD, parseErrorField } from '../../http/failed-calls.ts';
+import { COMMON_CODECS, JSON_TYPE } from '../codecs.ts';
 
 /** The body of an error response. */
 export interface ErrorBody {

@@ -1,11 +1,11 @@
-import { isInstance, sharedWeakMap } from '../../../base/core/copies.js';
-import { describeValue, isQuorateError } from '../../../base/core/errors.js';
-import { isError } from '../../../base/core/reason.js';
-import type { WarnOnce } from '../../../base/core/report.js';
-import { isGenerator, isPromise } from '../../../base/core/callback-results.js';
-import { RequestError } from '../../../io/requests/request.js';
-import { ServedCall, warnerOf, type CallContext } from '../call-context.js';
-import type { Handler } from '../middleware.js';
+import { isInstance, sharedWeakMap } from '../../../base/core/copies.ts';
+import { describeValue, isQuorateError } from '../../../base/core/errors.ts';
+import { isError } from '../../../base/core/reason.ts';
+import type { WarnOnce } from '../../../base/core/report.ts';
+import { isGenerator, isPromise } from '../../../base/core/callback-results.ts';
+import { RequestError } from '../../../io/requests/request.ts';
+import { ServedCall, warnerOf, type CallContext } from '../call-context.ts';
+import type { Handler } from '../middleware.ts';
 
 /** Middleware that identifies the caller. Made by {@link authentication}. */
 export interface Authentication<Identity> {

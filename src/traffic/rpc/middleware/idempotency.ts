@@ -2,20 +2,20 @@
  * Server middleware that deduplicates retries: the first call with an idempotency key runs, and later calls with that
  * key get its response.
  */
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { crc32 } from '../../../base/core/crc32.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { isPromise } from '../../../base/core/callback-results.js';
-import { checkClock } from '../../../base/core/system.js';
-import { hashKey128 } from '../../../base/hashing/key.js';
-import { abortErrorOf, warnerOf, type CallContext, type ServedCall } from '../call-context.js';
-import type { Middleware } from '../middleware.js';
-import { callers } from './authentication.js';
-import { MemoryKeys } from './memory-keys.js';
-import { StoredKeys, type IdempotencyStore } from './stored-keys.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { crc32 } from '../../../base/core/crc32.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { isPromise } from '../../../base/core/callback-results.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { hashKey128 } from '../../../base/hashing/key.ts';
+import { abortErrorOf, warnerOf, type CallContext, type ServedCall } from '../call-context.ts';
+import type { Middleware } from '../middleware.ts';
+import { callers } from './authentication.ts';
+import { MemoryKeys } from './memory-keys.ts';
+import { StoredKeys, type IdempotencyStore } from './stored-keys.ts';
 
 /** Options of {@link idempotencyKeys}. */
 export interface IdempotencyKeysOptions {

@@ -1,9 +1,9 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { isPromise } from '../../../base/core/callback-results.js';
-import type { Policy } from '../../resilience/policy.js';
-import type { CallContext } from '../call-context.js';
-import type { Middleware } from '../middleware.js';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { isPromise } from '../../../base/core/callback-results.ts';
+import type { Policy } from '../../resilience/policy.ts';
+import type { CallContext } from '../call-context.ts';
+import type { Middleware } from '../middleware.ts';
 
 /** Options of {@link limited}. */
 export interface LimitedOptions {

@@ -1,8 +1,8 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { checkFunction, checkOptionKeys } from '../../../base/core/options.js';
-import { isError, reasonOf } from '../../../base/core/reason.js';
-import { checkClock } from '../../../base/core/system.js';
-import { recorder, rejectionReporter, whenEnded, type CommonMiddleware } from '../middleware.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { checkFunction, checkOptionKeys } from '../../../base/core/options.ts';
+import { isError, reasonOf } from '../../../base/core/reason.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { recorder, rejectionReporter, whenEnded, type CommonMiddleware } from '../middleware.ts';
 
 /** The log record of a call. All fields except `error` are plain data. */
 export interface CallRecord {

@@ -1,14 +1,14 @@
-import { LinkedMap } from '../../../base/collections/linked-map.js';
-import { isBytes } from '../../../base/core/bytes.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import type { WarnOnce } from '../../../base/core/report.js';
-import { warnerOf, type ServedCall } from '../call-context.js';
-import { streamsOutput } from '../contract.js';
-import { errorForCaller } from '../errors.js';
-import { STREAM_REPLAY_HINT, freesKey, keyReused, resultNotKept, type KeyedCall } from './stored-keys.js';
+import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import { isBytes } from '../../../base/core/bytes.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import type { WarnOnce } from '../../../base/core/report.ts';
+import { warnerOf, type ServedCall } from '../call-context.ts';
+import { streamsOutput } from '../contract.ts';
+import { errorForCaller } from '../errors.ts';
+import { STREAM_REPLAY_HINT, freesKey, keyReused, resultNotKept, type KeyedCall } from './stored-keys.ts';
 
 /** The first call that used an idempotency key, with the result to replay to its retries. */
 interface KeyEntry {

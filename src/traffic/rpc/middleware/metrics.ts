@@ -1,8 +1,8 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { DURATIONS_MS } from '../../../base/core/durations.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import { recorder, whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { DURATIONS_MS } from '../../../base/core/durations.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
+import { checkClock } from '../../../base/core/system.ts';
+import { recorder, whenEnded, type Call, type CommonMiddleware } from '../middleware.ts';
 
 /** The counters of {@link callMetrics} for one method. */
 export interface MethodMetrics {

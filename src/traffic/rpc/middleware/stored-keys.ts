@@ -3,17 +3,17 @@
  * adds the response afterwards. No server ever takes over a claim, so clocks decide only how long a retry waits, and
  * when a key expires.
  */
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { systemRandom, systemRandomId } from '../../../base/core/system.js';
-import { hashKey128 } from '../../../base/hashing/key.js';
-import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
-import { RequestError, UNSTATED_OUTCOME } from '../../../io/requests/request.js';
-import { abortErrorOf, type ServedCall } from '../call-context.js';
-import { streamsOutput } from '../contract.js';
-import { errorForCaller } from '../errors.js';
-import { replay, storedError, storedOutput, type StoredResponse } from './stored-response.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { systemRandom, systemRandomId } from '../../../base/core/system.ts';
+import { hashKey128 } from '../../../base/hashing/key.ts';
+import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../base/waiting/index.ts';
+import { RequestError, UNSTATED_OUTCOME } from '../../../io/requests/request.ts';
+import { abortErrorOf, type ServedCall } from '../call-context.ts';
+import { streamsOutput } from '../contract.ts';
+import { errorForCaller } from '../errors.ts';
+import { replay, storedError, storedOutput, type StoredResponse } from './stored-response.ts';
 
 /** The subset of a `CoordinationStore`, such as `app.store`, that `idempotencyKeys` uses. */
 export interface IdempotencyStore {

@@ -1,9 +1,9 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { recorder, rejectionReporter, whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
-import { formatTraceparent, randomId, extractParent, type TraceContext } from '../trace-context.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { recorder, rejectionReporter, whenEnded, type Call, type CommonMiddleware } from '../middleware.ts';
+import { formatTraceparent, randomId, extractParent, type TraceContext } from '../trace-context.ts';
 
 /** One call as part of a trace. */
 export interface Span extends TraceContext {

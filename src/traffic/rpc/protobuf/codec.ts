@@ -1,11 +1,11 @@
-import type { Codec } from '../../../base/core/codec.js';
-import { InvalidOptionError, isQuorateError, MalformedError } from '../../../base/core/errors.js';
-import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { warn } from '../../../base/core/report.js';
-import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
-import { protoJsonCodec } from './json/codec.js';
-import { readMessage, withoutDefaults, type ProtoDecodeOptions, type MessageValues } from './read.js';
+import type { Codec } from '../../../base/core/codec.ts';
+import { InvalidOptionError, isQuorateError, MalformedError } from '../../../base/core/errors.ts';
+import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { warn } from '../../../base/core/report.ts';
+import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.ts';
+import { protoJsonCodec } from './json/codec.ts';
+import { readMessage, withoutDefaults, type ProtoDecodeOptions, type MessageValues } from './read.ts';
 import {
   declaredIn,
   isService,
@@ -14,8 +14,8 @@ import {
   type MessageType,
   type Service,
   type ServiceMethod,
-} from './reflected.js';
-import { writeMessage } from './write.js';
+} from './reflected.ts';
+import { writeMessage } from './write.ts';
 
 /** The `.proto` files as parsed by `protobufjs`: `protobuf.parse(text).root`, or `await protobuf.load(file)`. */
 export interface ProtobufRoot {

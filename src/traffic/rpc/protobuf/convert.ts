@@ -2,14 +2,14 @@
  * Lenient conversions of the values that an application puts into a Protobuf message, such as `'42'` for an integer
  * field. A value that cannot be converted safely is left as it is, so that validation rejects it.
  */
-import { isBytes } from '../../../base/core/bytes.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { wellFormed } from '../../../base/core/key.js';
-import { isMap } from '../../../base/core/realms.js';
-import { typeOf } from '../../../base/core/json-loss.js';
-import type { FieldInfo } from './layout.js';
-import type { MessageValues } from './read.js';
-import { wellKnownName, type MessageType } from './reflected.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { wellFormed } from '../../../base/core/key.ts';
+import { isMap } from '../../../base/core/realms.ts';
+import { typeOf } from '../../../base/core/json-loss.ts';
+import type { FieldInfo } from './layout.ts';
+import type { MessageValues } from './read.ts';
+import { wellKnownName, type MessageType } from './reflected.ts';
 
 export function isEmptyCollection(value: unknown): boolean {
   return Array.isArray(value) ? value.length === 0 : isMap(value) && value.size === 0;

@@ -8,8 +8,8 @@ import {
   wellKnownName,
   type Field,
   type MessageType,
-} from './reflected.js';
-import { enumScalar, scalarOf, type Scalar } from './scalars.js';
+} from './reflected.ts';
+import { enumScalar, scalarOf, type Scalar } from './scalars.ts';
 
 /** Precomputed field information for encoding and decoding. `protobufjs` would recompute much of it on each access. */
 export interface FieldInfo extends Pick<Field, 'name' | 'repeated' | 'required'> {

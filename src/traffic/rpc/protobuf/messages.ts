@@ -1,8 +1,8 @@
 /** A small Protobuf encoder and decoder for the library's own protocol messages, so that these need no `protobufjs`. */
-import type { Codec } from '../../../base/core/codec.js';
-import { writeCount } from '../../../base/core/counts.js';
-import { encoder } from '../../../base/core/utf8.js';
-import { DELIMITED, malformedError, VARINT, WireReader } from './wire-reader.js';
+import type { Codec } from '../../../base/core/codec.ts';
+import { writeCount } from '../../../base/core/counts.ts';
+import { encoder } from '../../../base/core/utf8.ts';
+import { DELIMITED, malformedError, VARINT, WireReader } from './wire-reader.ts';
 
 /** The types that the library's own messages need. An enum is an `int32`. */
 type Scalar = 'bool' | 'int32' | 'int64' | 'uint64' | 'string' | 'bytes';

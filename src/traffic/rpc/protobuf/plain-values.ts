@@ -2,13 +2,13 @@
  * A Protobuf well-known type can be given either as its fields, such as `{ seconds, nanos }`, or as a native value,
  * such as a `Date`. These functions tell the two forms apart.
  */
-import { isBytes } from '../../../base/core/bytes.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { typeOf } from '../../../base/core/json-loss.js';
-import { layoutOf } from './layout.js';
-import type { MessageValues } from './read.js';
-import { nameOf, type MessageType } from './reflected.js';
-import { canHold64Bits } from './scalars.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { typeOf } from '../../../base/core/json-loss.ts';
+import { layoutOf } from './layout.ts';
+import type { MessageValues } from './read.ts';
+import { nameOf, type MessageType } from './reflected.ts';
+import { canHold64Bits } from './scalars.ts';
 
 /** Whether a well-known type is given as a native value, such as a `Date`, rather than as its fields. */
 export function isPlainValue(type: MessageType, value: unknown): boolean {

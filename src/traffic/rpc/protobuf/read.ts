@@ -1,10 +1,10 @@
 /** Decodes binary Protobuf messages into plain objects, using the message types that `protobufjs` has parsed. */
-import { isBytes } from '../../../base/core/bytes.js';
-import { isPlain } from '../../../base/core/is-plain.js';
-import { HeapQuota, OBJECT_BYTES } from '../heap-quota.js';
-import { layoutOf, type Layout, type FieldInfo } from './layout.js';
-import type { MessageType } from './reflected.js';
-import { DELIMITED, GROUP, malformedError, WireReader } from './wire-reader.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
+import { HeapQuota, OBJECT_BYTES } from '../heap-quota.ts';
+import { layoutOf, type Layout, type FieldInfo } from './layout.ts';
+import type { MessageType } from './reflected.ts';
+import { DELIMITED, GROUP, malformedError, WireReader } from './wire-reader.ts';
 
 /**
  * The property under which a decoded message keeps the raw bytes of fields that are not in the `.proto` file. It is a

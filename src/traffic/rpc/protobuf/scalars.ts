@@ -1,9 +1,9 @@
 /** Decoding and validation for each Protobuf scalar type, and for enums. */
-import { isWellFormed } from '../../../base/codec/utf8.js';
-import { isBytes } from '../../../base/core/bytes.js';
-import { LONE_SURROGATE } from '../lone-surrogates.js';
-import { isClosed, type Enum } from './reflected.js';
-import { DELIMITED, FIXED_32, FIXED_64, VARINT, type WireReader } from './wire-reader.js';
+import { isWellFormed } from '../../../base/codec/utf8.ts';
+import { isBytes } from '../../../base/core/bytes.ts';
+import { LONE_SURROGATE } from '../lone-surrogates.ts';
+import { isClosed, type Enum } from './reflected.ts';
+import { DELIMITED, FIXED_32, FIXED_64, VARINT, type WireReader } from './wire-reader.ts';
 
 /** How to decode and validate one scalar or enum type. */
 export interface Scalar {

@@ -1,9 +1,9 @@
-import type { Codec } from '../../../base/core/codec.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { checkSchema } from '../../../base/core/standard-schema.js';
-import { PROTOBUF_TYPE, type MethodCodecs } from '../codecs.js';
+import type { Codec } from '../../../base/core/codec.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { checkSchema } from '../../../base/core/standard-schema.ts';
+import { PROTOBUF_TYPE, type MethodCodecs } from '../codecs.ts';
 import {
   isReserved,
   method,
@@ -12,7 +12,7 @@ import {
   type Methods,
   type ServiceDefinition,
   type StreamKind,
-} from '../contract.js';
+} from '../contract.ts';
 import {
   checkRoot,
   decodeOptionsOf,
@@ -21,10 +21,10 @@ import {
   servicesNamed,
   type ProtobufOptions,
   type ProtobufRoot,
-} from './codec.js';
-import { jsonSchemaOf } from './json/schema.js';
-import { nameOf, prepare, type MessageType, type Service, type ServiceMethod } from './reflected.js';
-import { writeMessage } from './write.js';
+} from './codec.ts';
+import { jsonSchemaOf } from './json/schema.ts';
+import { nameOf, prepare, type MessageType, type Service, type ServiceMethod } from './reflected.ts';
+import { writeMessage } from './write.ts';
 
 /** Options of {@link protobufService}. */
 export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptions {

@@ -1,7 +1,7 @@
-import { numberView } from '../../../base/codec/number-view.js';
-import { decodeAscii, MIN_NATIVE_BYTES } from '../../../base/codec/utf8.js';
-import { MalformedError } from '../../../base/core/errors.js';
-import { createDecoder } from '../../../base/core/utf8.js';
+import { numberView } from '../../../base/codec/number-view.ts';
+import { decodeAscii, MIN_NATIVE_BYTES } from '../../../base/codec/utf8.ts';
+import { MalformedError } from '../../../base/core/errors.ts';
+import { createDecoder } from '../../../base/core/utf8.ts';
 
 /** The wire types of Protobuf. */
 export const [VARINT, FIXED_64, DELIMITED, GROUP, FIXED_32] = [0, 1, 2, 3, 5];

@@ -2,11 +2,11 @@
  * Encodes values as Protobuf messages. Each value is first validated against its message type, and the application's
  * own values are coerced where that is safe.
  */
-import { NotEncodableError, pathTo } from '../../../base/codec/encode-error.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import { warnOnce } from '../../../base/core/report.js';
-import { toJsonText } from '../json.js';
+import { NotEncodableError, pathTo } from '../../../base/codec/encode-error.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { reasonOf } from '../../../base/core/reason.ts';
+import { warnOnce } from '../../../base/core/report.ts';
+import { toJsonText } from '../json.ts';
 import {
   convertKey,
   convertScalar,
@@ -15,15 +15,15 @@ import {
   isEmptyCollection,
   isOverridden,
   isMessageLike,
-} from './convert.js';
-import { anyFromJson, fieldsFromJson, isNewEnumValue, scalarFromJson } from './json/from-json.js';
-import { layoutOf, type FieldInfo } from './layout.js';
-import { FieldTypeError, refuse } from './field-type-error.js';
-import { holdsData, isObject, isPlainValue } from './plain-values.js';
-import { setOwn, UNKNOWN_FIELDS, type MessageValues } from './read.js';
-import { isMessage, type MessageType } from './reflected.js';
-import { isKey } from './scalars.js';
-import { MAX_DEPTH } from './wire-reader.js';
+} from './convert.ts';
+import { anyFromJson, fieldsFromJson, isNewEnumValue, scalarFromJson } from './json/from-json.ts';
+import { layoutOf, type FieldInfo } from './layout.ts';
+import { FieldTypeError, refuse } from './field-type-error.ts';
+import { holdsData, isObject, isPlainValue } from './plain-values.ts';
+import { setOwn, UNKNOWN_FIELDS, type MessageValues } from './read.ts';
+import { isMessage, type MessageType } from './reflected.ts';
+import { isKey } from './scalars.ts';
+import { MAX_DEPTH } from './wire-reader.ts';
 
 /**
  * Where a value comes from. Values from this `program` are converted to their fields' types, values from a `peer` must

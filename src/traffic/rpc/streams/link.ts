@@ -2,17 +2,17 @@
  * RPC streams over a transport, with credit-based flow control: the reader grants the sender a number of bytes, and
  * grants more as it consumes items.
  */
-import { isBytes } from '../../../base/core/bytes.js';
-import type { Clock } from '../../../base/core/clock.js';
-import type { Codec } from '../../../base/core/codec.js';
-import { QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { isCount } from '../../../base/core/parsing.js';
-import { trySend, type Channel } from '../../../base/core/transport.js';
-import { Interruptible, sleepInBackground } from '../../../base/waiting/index.js';
-import type { ServedStreams } from '../call-context.js';
-import { sendEach } from './send-each.js';
+import { isBytes } from '../../../base/core/bytes.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Codec } from '../../../base/core/codec.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { isCount } from '../../../base/core/parsing.ts';
+import { trySend, type Channel } from '../../../base/core/transport.ts';
+import { Interruptible, sleepInBackground } from '../../../base/waiting/index.ts';
+import type { ServedStreams } from '../call-context.ts';
+import { sendEach } from './send-each.ts';
 
 /**
  * The flow control window in bytes, small enough to fit transport buffers and CPU caches. With 4 MiB, a 64 kB chunk

@@ -1,6 +1,6 @@
-import { reporter, type Report } from '../../../base/core/report.js';
-import type { Interruptible } from '../../../base/waiting/index.js';
-import { markIncomingError } from '../errors.js';
+import { reporter, type Report } from '../../../base/core/report.ts';
+import type { Interruptible } from '../../../base/waiting/index.ts';
+import { markIncomingError } from '../errors.ts';
 
 /** Whether a value is an object that `for await` can read. */
 export function isAnyIterable(value: unknown): value is AsyncIterable<unknown> | Iterable<unknown> {

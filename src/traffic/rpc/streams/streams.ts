@@ -1,19 +1,19 @@
-import type { Clock } from '../../../base/core/clock.js';
-import type { Codec } from '../../../base/core/codec.js';
-import { ClosedError, MalformedError, QuorateError } from '../../../base/core/errors.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
-import { isCount } from '../../../base/core/parsing.js';
-import { systemRandom } from '../../../base/core/system.js';
-import type { PeerStatus, Transport } from '../../../base/core/transport.js';
-import { deferred, onAbort } from '../../../base/waiting/index.js';
-import { withLoopback } from '../../../io/requests/loopback.js';
-import type { Requests } from '../../../io/requests/request.js';
-import type { Attempt } from '../attempts.js';
-import type { MethodCodecs } from '../codecs.js';
-import { messagePack } from '../lone-surrogates.js';
-import type { CallBody } from '../wire.js';
-import { QUEUE_FULL_RETRY_MS, StreamLink, WINDOW, type LinkOptions } from './link.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import type { Codec } from '../../../base/core/codec.ts';
+import { ClosedError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import type { NodeId } from '../../../base/core/node-id.ts';
+import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import { isCount } from '../../../base/core/parsing.ts';
+import { systemRandom } from '../../../base/core/system.ts';
+import type { PeerStatus, Transport } from '../../../base/core/transport.ts';
+import { deferred, onAbort } from '../../../base/waiting/index.ts';
+import { withLoopback } from '../../../io/requests/loopback.ts';
+import type { Requests } from '../../../io/requests/request.ts';
+import type { Attempt } from '../attempts.ts';
+import type { MethodCodecs } from '../codecs.ts';
+import { messagePack } from '../lone-surrogates.ts';
+import type { CallBody } from '../wire.ts';
+import { QUEUE_FULL_RETRY_MS, StreamLink, WINDOW, type LinkOptions } from './link.ts';
 
 /** The channel for stream items. The streaming calls themselves are ordinary requests. */
 const CHANNEL = 'rpc/streams';

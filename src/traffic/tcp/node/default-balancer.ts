@@ -1,12 +1,12 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { observeLease, type Lease, type RequestResult } from '../../balancer/balancer.js';
-import { hasEqualWeights, type Member } from '../../balancer/members.js';
-import type { SmoothMember } from '../../balancer/nginx-least-connections.js';
-import { withView } from '../../balancer/pick-view.js';
-import { replaceNodes } from '../../balancer/replace-nodes.js';
-import { SmoothWeightedRoundRobin } from '../../balancer/smooth-weighted-round-robin.js';
-import { ResponseTimes } from '../../http/response-times.js';
-import { WeightedLeastBusy } from '../../http/weighted-least-busy.js';
+import type { Clock } from '../../../base/core/clock.ts';
+import { observeLease, type Lease, type RequestResult } from '../../balancer/balancer.ts';
+import { hasEqualWeights, type Member } from '../../balancer/members.ts';
+import type { SmoothMember } from '../../balancer/nginx-least-connections.ts';
+import { withView } from '../../balancer/pick-view.ts';
+import { replaceNodes } from '../../balancer/replace-nodes.ts';
+import { SmoothWeightedRoundRobin } from '../../balancer/smooth-weighted-round-robin.ts';
+import { ResponseTimes } from '../../http/response-times.ts';
+import { WeightedLeastBusy } from '../../http/weighted-least-busy.ts';
 
 /**
  * The result of a connection that the server closed first. `DefaultTcpBalancer` recognises this object by identity;

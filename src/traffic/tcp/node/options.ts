@@ -1,20 +1,20 @@
 import type { Socket } from 'node:net';
-import { formatAddress, parseAddress } from '../../../base/core/address.js';
-import type { Clock } from '../../../base/core/clock.js';
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { canonicalIp } from '../../../base/id/ip.js';
-import type { Balancer } from '../../balancer/balancer.js';
-import { checkEmpty } from '../../balancer/checks.js';
-import { ConsistentHashing } from '../../balancer/consistent-hashing.js';
-import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
-import type { Endpoint } from '../../members/endpoint.js';
-import type { HealthChecksOptions, IsHealthyOptions } from '../../health/health-checks.js';
-import { connectCheck, createTargetResolver } from '../../health/node/checks.js';
-import type { FixedServers, ServersOptions } from '../../http/server-options.js';
-import { DURATION_RANGE, ServerPool } from '../../http/server-pool.js';
-import { DefaultTcpBalancer } from './default-balancer.js';
-import { plainIp } from './sockets.js';
+import { formatAddress, parseAddress } from '../../../base/core/address.ts';
+import type { Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { canonicalIp } from '../../../base/id/ip.ts';
+import type { Balancer } from '../../balancer/balancer.ts';
+import { checkEmpty } from '../../balancer/checks.ts';
+import { ConsistentHashing } from '../../balancer/consistent-hashing.ts';
+import { formatProxyHeader } from '../../balancer/keys/proxy-header.ts';
+import type { Endpoint } from '../../members/endpoint.ts';
+import type { HealthChecksOptions, IsHealthyOptions } from '../../health/health-checks.ts';
+import { connectCheck, createTargetResolver } from '../../health/node/checks.ts';
+import type { FixedServers, ServersOptions } from '../../http/server-options.ts';
+import { DURATION_RANGE, ServerPool } from '../../http/server-pool.ts';
+import { DefaultTcpBalancer } from './default-balancer.ts';
+import { plainIp } from './sockets.ts';
 
 /** A server: an address such as `10.0.0.1:1883` or `[::1]:1883`, or an object with such an address and a weight. */
 export type TcpServer =

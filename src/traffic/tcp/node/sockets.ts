@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
-import { canonicalIp } from '../../../base/id/ip.js';
-import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
-import { KEEP_ALIVE_MS } from '../../http/node/keep-alive.js';
+import { canonicalIp } from '../../../base/id/ip.ts';
+import { formatProxyHeader } from '../../balancer/keys/proxy-header.ts';
+import { KEEP_ALIVE_MS } from '../../http/node/keep-alive.ts';
 
 /** Enables half-open connections, `TCP_NODELAY` and keep-alive on a client or server socket. */
 export function prepare(socket: Socket): void {

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
-import type { FixedServers } from '../../http/server-options.js';
-import type { ServerStatus } from '../../http/server.js';
-import type { TcpProxyOptions, TcpServer } from './options.js';
-import { Tunnels } from './tunnels.js';
+import type { FixedServers } from '../../http/server-options.ts';
+import type { ServerStatus } from '../../http/server.ts';
+import type { TcpProxyOptions, TcpServer } from './options.ts';
+import { Tunnels } from './tunnels.ts';
 
 /** Options of {@link TcpProxy.drain}. */
 export interface TcpDrainOptions {

@@ -1,20 +1,20 @@
 /** Forwards one client connection of the TCP proxy to an upstream server. */
 import { connect, type Socket } from 'node:net';
-import type { Cancel } from '../../../base/core/clock.js';
-import { QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { isResourceExhausted, reasonOf } from '../../../base/core/reason.js';
-import type { Report } from '../../../base/core/report.js';
-import { onDeadline } from '../../../base/waiting/index.js';
-import type { Lease } from '../../balancer/balancer.js';
-import { ABORTED, ANSWERED, AttemptTracker, FAILED } from '../../balancer/layers/attempts.js';
-import { createTargetResolver } from '../../health/node/checks.js';
-import { NoAnswerError, type FailedAttempt } from '../../http/errors.js';
-import { QueueTime } from '../../balancer/layers/queue-time.js';
-import type { ServerPool } from '../../http/server-pool.js';
-import type { PooledServer, ServerLease } from '../../http/server.js';
-import { CLOSED_BY_SERVER } from './default-balancer.js';
-import type { TcpProxySettings } from './options.js';
-import { proxyHeaderFor, prepare, reset } from './sockets.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { QuorateError, TimeoutError } from '../../../base/core/errors.ts';
+import { isResourceExhausted, reasonOf } from '../../../base/core/reason.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { onDeadline } from '../../../base/waiting/index.ts';
+import type { Lease } from '../../balancer/balancer.ts';
+import { ABORTED, ANSWERED, AttemptTracker, FAILED } from '../../balancer/layers/attempts.ts';
+import { createTargetResolver } from '../../health/node/checks.ts';
+import { NoAnswerError, type FailedAttempt } from '../../http/errors.ts';
+import { QueueTime } from '../../balancer/layers/queue-time.ts';
+import type { ServerPool } from '../../http/server-pool.ts';
+import type { PooledServer, ServerLease } from '../../http/server.ts';
+import { CLOSED_BY_SERVER } from './default-balancer.ts';
+import type { TcpProxySettings } from './options.ts';
+import { proxyHeaderFor, prepare, reset } from './sockets.ts';
 
 const resolveTarget = /* @__PURE__ */ createTargetResolver(undefined);
 const targetCache = /* @__PURE__ */ new WeakMap<PooledServer, ReturnType<typeof resolveTarget>>();

@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
-import type { Cancel } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
-import { checkOptions } from '../../../base/core/options.js';
-import { reporter, type Report } from '../../../base/core/report.js';
-import { deferred, onAbort, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
-import type { ServerPool } from '../../http/server-pool.js';
-import { PROXY_NAME, createPool, resolveSettings, type TcpProxySettings, type TcpProxyOptions } from './options.js';
-import { hasDisconnected, reset } from './sockets.js';
-import { Tunnel } from './tunnel.js';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
+import { checkOptions } from '../../../base/core/options.ts';
+import { reporter, type Report } from '../../../base/core/report.ts';
+import { deferred, onAbort, waitAtMost, type Deferred } from '../../../base/waiting/index.ts';
+import type { ServerPool } from '../../http/server-pool.ts';
+import { PROXY_NAME, createPool, resolveSettings, type TcpProxySettings, type TcpProxyOptions } from './options.ts';
+import { hasDisconnected, reset } from './sockets.ts';
+import { Tunnel } from './tunnel.ts';
 
 /** All connections of a TCP proxy: admits, drains and closes them. */
 export class Tunnels {

@@ -1,8 +1,8 @@
 import { parseEnv } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseDotenv } from '../../../../src/base/config/node/dotenv.js';
-import { budget } from '../../../support/budget.js';
+import { parseDotenv } from '../../../../src/base/config/node/dotenv.ts';
+import { budget } from '../../../support/budget.ts';
 
 const read = (text: string): Record<string, string> =>
   Object.fromEntries(parseDotenv(text).map(({ name, text }) => [name, text]));

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defaults, openConfig, type ConfigSource } from '../../../../src/entries/config.js';
-import { environment, file, flags, type EnvironmentOptions } from '../../../../src/entries/config/node.js';
-import { temporaryFiles } from './temporary-folder.js';
+import { defaults, openConfig, type ConfigSource } from '../../../../src/entries/config.ts';
+import { environment, file, flags, type EnvironmentOptions } from '../../../../src/entries/config/node.ts';
+import { temporaryFiles } from './temporary-folder.ts';
 
 const write = temporaryFiles();
 

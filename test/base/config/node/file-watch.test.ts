@@ -14,9 +14,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { FileWatcher } from '../../../../src/base/config/node/file.js';
-import { openConfig, type Config } from '../../../../src/entries/config.js';
-import { file } from '../../../../src/entries/config/node.js';
+import { FileWatcher } from '../../../../src/base/config/node/file.ts';
+import { openConfig, type Config } from '../../../../src/entries/config.ts';
+import { file } from '../../../../src/entries/config/node.ts';
 
 const schema = z.object({ port: z.number().default(0) });
 type Shop = z.infer<typeof schema>;

@@ -2,9 +2,9 @@ import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { openConfig, type ConfigSource } from '../../../../src/entries/config.js';
-import { file, type FileOptions } from '../../../../src/entries/config/node.js';
-import { temporaryFiles } from './temporary-folder.js';
+import { openConfig, type ConfigSource } from '../../../../src/entries/config.ts';
+import { file, type FileOptions } from '../../../../src/entries/config/node.ts';
+import { temporaryFiles } from './temporary-folder.ts';
 
 const write = temporaryFiles();
 

@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { readTextFile } from '../../../../src/base/config/node/text-file.js';
-import { temporaryFiles } from './temporary-folder.js';
+import { readTextFile } from '../../../../src/base/config/node/text-file.ts';
+import { temporaryFiles } from './temporary-folder.ts';
 
 const write = temporaryFiles();
 const ENCODINGS: Readonly<Record<string, (text: string) => Uint8Array>> = {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { FlowNetwork } from '../../../../src/base/hashing/sharding/flow.js';
-import { budget } from '../../../support/budget.js';
+import { FlowNetwork } from '../../../../src/base/hashing/sharding/flow.ts';
+import { budget } from '../../../support/budget.ts';
 
 interface Edge {
   readonly from: number;

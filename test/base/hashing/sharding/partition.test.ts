@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { HashPartition, RangePartition } from '../../../../src/base/hashing/sharding/partition.js';
+import { HashPartition, RangePartition } from '../../../../src/base/hashing/sharding/partition.ts';
 
 it('a HashPartition contains only the integer ids below its shard count', () => {
   const partition = new HashPartition(3, 0);

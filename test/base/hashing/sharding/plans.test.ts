@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planMoves, rebalance, Rebalancer, ShardMap, type Move, type MoveStep } from 'quorate/hashing/sharding';
-import { budget } from '../../../support/budget.js';
-import { catchWarnings } from '../../../support/warnings.js';
+import { budget } from '../../../support/budget.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => String(i));
 const zoneOf = (node: string): string => String(Number(node) % 3);

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planMoves, rebalance, ShardMap, type Move, type RebalanceOptions } from 'quorate/hashing/sharding';
-import { fairShares, zoneLimits } from '../../../../src/base/hashing/sharding/rebalance.js';
-import { budget, isThorough } from '../../../support/budget.js';
+import { fairShares, zoneLimits } from '../../../../src/base/hashing/sharding/rebalance.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
 
 const names = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => `node-${String(i).padStart(3, '0')}`);

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { isQuorateError } from 'quorate/core';
 import { hashKey32, HashRing } from 'quorate/hashing';
 import { Rebalancer, ShardMap, type KeyRange, type ShardMapJson } from 'quorate/hashing/sharding';
-import { compareKeys } from '../../../../src/base/hashing/sharding/partition.js';
-import { budget } from '../../../support/budget.js';
-import { codePoint } from '../../../support/code-point.js';
+import { compareKeys } from '../../../../src/base/hashing/sharding/partition.ts';
+import { budget } from '../../../support/budget.ts';
+import { codePoint } from '../../../support/code-point.ts';
 
 const anyKey = fc.oneof(fc.string({ unit: codePoint, maxLength: 8 }), fc.uint8Array({ maxLength: 8 }));
 const splitKeys = fc

@@ -11,10 +11,10 @@ import {
   tree,
   weighted,
   type QuorumSystem,
-} from '../../../../src/entries/quorum.js';
-import { failureProbability, resilience } from '../../../../src/entries/quorum/analysis.js';
-import { anySystem, naiveIsQuorum, subsets } from '../naive.js';
-import { budget } from '../../../support/budget.js';
+} from '../../../../src/entries/quorum.ts';
+import { failureProbability, resilience } from '../../../../src/entries/quorum/analysis.ts';
+import { anySystem, naiveIsQuorum, subsets } from '../naive.ts';
+import { budget } from '../../../support/budget.ts';
 
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 const square = (size: number): string[][] =>

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { failuresToLoseQuorum } from '../../../../src/base/quorum/analysis/failures.js';
-import { choose, weighted, type Part, type QuorumSystem } from '../../../../src/entries/quorum.js';
-import { naiveIsQuorum, subsets } from '../naive.js';
-import { budget } from '../../../support/budget.js';
+import { failuresToLoseQuorum } from '../../../../src/base/quorum/analysis/failures.ts';
+import { choose, weighted, type Part, type QuorumSystem } from '../../../../src/entries/quorum.ts';
+import { naiveIsQuorum, subsets } from '../naive.ts';
+import { budget } from '../../../support/budget.ts';
 
 /** Generates weighted systems of weighted groups, in which each member appears once. */
 const groups = fc

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { minimizeCost, type Column } from '../../../../src/base/quorum/analysis/linear-program.js';
+import { minimizeCost, type Column } from '../../../../src/base/quorum/analysis/linear-program.ts';
 
 const column = (cost: number, ...coefficients: [number, number][]): Column => ({ cost, coefficients, atMost: 1 });
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { and, choose, grid, hierarchical, majority, or, tree, weighted } from '../../../../src/entries/quorum.js';
-import { minimalQuorums } from '../../../../src/entries/quorum/analysis.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { anySystem, minimalQuorums as naiveMinimal } from '../naive.js';
-import { minimal, resilientQuorums } from './naive.js';
+import { and, choose, grid, hierarchical, majority, or, tree, weighted } from '../../../../src/entries/quorum.ts';
+import { minimalQuorums } from '../../../../src/entries/quorum/analysis.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { anySystem, minimalQuorums as naiveMinimal } from '../naive.ts';
+import { minimal, resilientQuorums } from './naive.ts';
 
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 const sortedKeys = (sets: Iterable<Iterable<string>>): string[] =>

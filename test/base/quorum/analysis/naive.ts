@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../../src/entries/core.js';
-import type { QuorumSystem } from '../../../../src/entries/quorum.js';
-import { naiveIsQuorum, subsets } from '../naive.js';
+import type { NodeId } from '../../../../src/entries/core.ts';
+import type { QuorumSystem } from '../../../../src/entries/quorum.ts';
+import { naiveIsQuorum, subsets } from '../naive.ts';
 
 /** Checks by brute force that a set remains a quorum after any `failures` of its members fail. */
 function isResilient(system: QuorumSystem, set: ReadonlySet<NodeId>, failures: number): boolean {

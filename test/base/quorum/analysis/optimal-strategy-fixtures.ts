@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect } from 'vitest';
 import { solve } from 'yalps';
-import type { NodeId } from '../../../../src/entries/core.js';
-import { dual, type ReadWriteSystem } from '../../../../src/entries/quorum.js';
-import { type MembersFigures } from '../../../../src/entries/quorum/analysis.js';
-import { anySystem, minimalQuorums as naiveMinimal } from '../naive.js';
+import type { NodeId } from '../../../../src/entries/core.ts';
+import { dual, type ReadWriteSystem } from '../../../../src/entries/quorum.ts';
+import { type MembersFigures } from '../../../../src/entries/quorum/analysis.ts';
+import { anySystem, minimalQuorums as naiveMinimal } from '../naive.ts';
 
 export const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { majority } from '../../../../src/entries/quorum.js';
-import { load, minimalQuorums, optimalStrategy } from '../../../../src/entries/quorum/analysis.js';
-import { anySystem } from '../naive.js';
-import { budget } from '../../../support/budget.js';
-import { anyPair, letters, lowerBound, expectNear } from './optimal-strategy-fixtures.js';
+import { majority } from '../../../../src/entries/quorum.ts';
+import { load, minimalQuorums, optimalStrategy } from '../../../../src/entries/quorum/analysis.ts';
+import { anySystem } from '../naive.ts';
+import { budget } from '../../../support/budget.ts';
+import { anyPair, letters, lowerBound, expectNear } from './optimal-strategy-fixtures.ts';
 
 describe('optimalStrategy of any system', () => {
   it('achieves an independently computed lower bound on the load', async () => {

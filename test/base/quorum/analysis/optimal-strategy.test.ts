@@ -9,7 +9,7 @@ import {
   or,
   readWrite,
   type QuorumSystem,
-} from '../../../../src/entries/quorum.js';
+} from '../../../../src/entries/quorum.ts';
 import {
   capacity,
   load,
@@ -18,10 +18,10 @@ import {
   type MembersFigures,
   type OptimalStrategyOptions,
   type StrategyLimits,
-} from '../../../../src/entries/quorum/analysis.js';
-import { budget } from '../../../support/budget.js';
-import { latencyMs, resilientQuorums } from './naive.js';
-import { anyPair, letters, lowerBound, expectNear } from './optimal-strategy-fixtures.js';
+} from '../../../../src/entries/quorum/analysis.ts';
+import { budget } from '../../../support/budget.ts';
+import { latencyMs, resilientQuorums } from './naive.ts';
+import { anyPair, letters, lowerBound, expectNear } from './optimal-strategy-fixtures.ts';
 
 const expectNearRatio = (found: number, expected: number): void => expectNear(found / expected, 1);
 const rows = readWrite({ read: or(and('a', 'b', 'c'), and('d', 'e', 'f')) });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DEFAULT_LIMIT, StepBudget } from '../../../../src/base/quorum/analysis/sets.js';
+import { DEFAULT_LIMIT, StepBudget } from '../../../../src/base/quorum/analysis/sets.ts';
 
 const tooMany = expect.objectContaining({ code: 'quorums-too-many' }) as Error;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../src/entries/core.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
 import {
   exponential,
   linkedInDisk,
@@ -10,9 +10,9 @@ import {
   staleProbability,
   yammer,
   type Distribution,
-} from '../../../../src/entries/quorum/analysis.js';
-import { budget } from '../../../support/budget.js';
-import { oneOfThree } from './staleness-fixtures.js';
+} from '../../../../src/entries/quorum/analysis.ts';
+import { budget } from '../../../support/budget.ts';
+import { oneOfThree } from './staleness-fixtures.ts';
 
 describe('staleProbability', () => {
   it.each([

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../src/entries/core.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
 import {
   exponential,
   linkedInDisk,
@@ -9,8 +9,8 @@ import {
   sampleStaleness,
   staleProbability,
   yammer,
-} from '../../../../src/entries/quorum/analysis.js';
-import { oneOfThree } from './staleness-fixtures.js';
+} from '../../../../src/entries/quorum/analysis.ts';
+import { oneOfThree } from './staleness-fixtures.ts';
 
 describe('staleProbability', () => {
   it('matches a brute-force count over all quorums', () => {

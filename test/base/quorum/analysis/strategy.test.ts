@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { and, isQuorum, majority, or, readWrite } from '../../../../src/entries/quorum.js';
-import { quorumLatencyMs, Strategy, uniformStrategy } from '../../../../src/entries/quorum/analysis.js';
-import { anySystem, subsets } from '../naive.js';
-import { budget } from '../../../support/budget.js';
-import { latencyMs } from './naive.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { and, isQuorum, majority, or, readWrite } from '../../../../src/entries/quorum.ts';
+import { quorumLatencyMs, Strategy, uniformStrategy } from '../../../../src/entries/quorum/analysis.ts';
+import { anySystem, subsets } from '../naive.ts';
+import { budget } from '../../../support/budget.ts';
+import { latencyMs } from './naive.ts';
 
 const rows = readWrite({ read: or(and('a', 'b', 'c'), and('d', 'e', 'f')) });
 const sets = (text: string): string[][] => text.split(' ').map((set) => [...set]);

@@ -1,14 +1,14 @@
-import * as c from '../../../../src/entries/coordination.js';
-import { openSchedule } from '../../../../src/entries/jobs.js';
-import { LeaseElection, LeaseMutex, type KubernetesClient } from '../../../../src/entries/kubernetes.js';
-import { openShards } from '../../../../src/entries/shards.js';
-import { Fleet } from '../../../../src/entries/supervisor.js';
-import { MemoryEngine } from '../../../../src/services/coordination/memory-engine.js';
-import { LeaseServer, type LeaseObject, type Method } from '../../../services/kubernetes/api-server.js';
-import { clientOn } from '../../../services/kubernetes/world.js';
-import type { Row, Scene, Table } from '../driver.js';
-import { ENGINE_FAULTS } from '../faults.js';
-import type { Trial } from '../trial.js';
+import * as c from '../../../../src/entries/coordination.ts';
+import { openSchedule } from '../../../../src/entries/jobs.ts';
+import { LeaseElection, LeaseMutex, type KubernetesClient } from '../../../../src/entries/kubernetes.ts';
+import { openShards } from '../../../../src/entries/shards.ts';
+import { Fleet } from '../../../../src/entries/supervisor.ts';
+import { MemoryEngine } from '../../../../src/services/coordination/memory-engine.ts';
+import { LeaseServer, type LeaseObject, type Method } from '../../../services/kubernetes/api-server.ts';
+import { clientOn } from '../../../services/kubernetes/world.ts';
+import type { Row, Scene, Table } from '../driver.ts';
+import { ENGINE_FAULTS } from '../faults.ts';
+import type { Trial } from '../trial.ts';
 
 interface Stores {
   /** The store with the fault. */

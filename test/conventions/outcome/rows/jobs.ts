@@ -1,8 +1,8 @@
-import { Jobs, type Queue } from '../../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
-import type { Row, Table } from '../driver.js';
-import { DENIED, ENGINE_FAULTS, LOCK_LOST, SOCKET_FAULTS } from '../faults.js';
-import type { Trial } from '../trial.js';
+import { Jobs, type Queue } from '../../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
+import type { Row, Table } from '../driver.ts';
+import { DENIED, ENGINE_FAULTS, LOCK_LOST, SOCKET_FAULTS } from '../faults.ts';
+import type { Trial } from '../trial.ts';
 
 type Call = (queue: Queue, options: { signal: AbortSignal }) => unknown;
 type Prepare = (direct: Queue, trial: Trial) => unknown;

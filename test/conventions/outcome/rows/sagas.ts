@@ -1,8 +1,8 @@
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { MemoryTransactionStore, openCoordinator, saga } from '../../../../src/entries/transaction.js';
-import type { Coordinator } from '../../../../src/entries/transaction.js';
-import type { Row, Table } from '../driver.js';
-import { ENGINE_FAULTS } from '../faults.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { MemoryTransactionStore, openCoordinator, saga } from '../../../../src/entries/transaction.ts';
+import type { Coordinator } from '../../../../src/entries/transaction.ts';
+import type { Row, Table } from '../driver.ts';
+import { ENGINE_FAULTS } from '../faults.ts';
 
 const waitsForEvent = saga('waits', (step) => step.event('go'));
 

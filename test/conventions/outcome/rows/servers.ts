@@ -2,16 +2,16 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
-import { connectRedis } from '../../../../src/entries/coordination/redis.js';
-import { connectRedisJobs } from '../../../../src/entries/jobs/redis.js';
-import { mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/sql.js';
-import { connectRedisStreams } from '../../../../src/entries/stream/redis.js';
-import { XaBranches } from '../../../../src/entries/transaction.js';
-import type { DatabaseFixture } from '../../../services/transaction/databases.js';
-import type { Row, Scene, Table } from '../driver.js';
-import { CLOSED, SOCKET_FAULTS } from '../faults.js';
-import type { Trial } from '../trial.js';
-import { databaseRows, withDatabases, type OpenDatabases } from './sql.js';
+import { connectRedis } from '../../../../src/entries/coordination/redis.ts';
+import { connectRedisJobs } from '../../../../src/entries/jobs/redis.ts';
+import { mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/sql.ts';
+import { connectRedisStreams } from '../../../../src/entries/stream/redis.ts';
+import { XaBranches } from '../../../../src/entries/transaction.ts';
+import type { DatabaseFixture } from '../../../services/transaction/databases.ts';
+import type { Row, Scene, Table } from '../driver.ts';
+import { CLOSED, SOCKET_FAULTS } from '../faults.ts';
+import type { Trial } from '../trial.ts';
+import { databaseRows, withDatabases, type OpenDatabases } from './sql.ts';
 
 /** Opens a TCP relay on which each round trip is a step. A refusal breaks the connection, and stops the listener. */
 async function openRelay(trial: Trial, serverPort: number): Promise<number> {

@@ -1,12 +1,12 @@
 import Sqlite from 'libsql';
-import { sqlStore } from '../../../../src/entries/coordination/sql.js';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { Database, sqliteDatabase } from '../../../../src/entries/sql.js';
-import { sqlStreams } from '../../../../src/entries/stream/sql.js';
-import * as t from '../../../../src/entries/transaction.js';
-import type { Row, Scene, Table } from '../driver.js';
-import { CLOSED, SOCKET_FAULTS } from '../faults.js';
-import type { Trial } from '../trial.js';
+import { sqlStore } from '../../../../src/entries/coordination/sql.ts';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { Database, sqliteDatabase } from '../../../../src/entries/sql.ts';
+import { sqlStreams } from '../../../../src/entries/stream/sql.ts';
+import * as t from '../../../../src/entries/transaction.ts';
+import type { Row, Scene, Table } from '../driver.ts';
+import { CLOSED, SOCKET_FAULTS } from '../faults.ts';
+import type { Trial } from '../trial.ts';
 
 /** Opens a database whose statements are steps, and the same database without faults. */
 export type OpenDatabases = (trial: Trial) => Promise<readonly [faulty: Database, direct: Database]>;

@@ -1,4 +1,4 @@
-import { createStore } from '../../../../src/entries/coordination.js';
+import { createStore } from '../../../../src/entries/coordination.ts';
 import {
   Aggregate,
   Projection,
@@ -6,12 +6,12 @@ import {
   Streams,
   type Consumer,
   type Stream,
-} from '../../../../src/entries/stream.js';
-import { MemoryEngine } from '../../../../src/services/coordination/memory-engine.js';
-import { MemoryStreamEngine } from '../../../../src/services/stream/memory.js';
-import { budget } from '../../../support/budget.js';
-import type { Row, Table } from '../driver.js';
-import { CLOSED, DENIED, ENGINE_FAULTS, LOST_THEN_DENIED } from '../faults.js';
+} from '../../../../src/entries/stream.ts';
+import { MemoryEngine } from '../../../../src/services/coordination/memory-engine.ts';
+import { MemoryStreamEngine } from '../../../../src/services/stream/memory.ts';
+import { budget } from '../../../support/budget.ts';
+import type { Row, Table } from '../driver.ts';
+import { CLOSED, DENIED, ENGINE_FAULTS, LOST_THEN_DENIED } from '../faults.ts';
 
 type Call = (stream: Stream, options: { signal: AbortSignal }) => unknown;
 type Prepare = (direct: Stream, stream: Stream) => unknown;

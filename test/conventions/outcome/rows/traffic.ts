@@ -1,16 +1,16 @@
-import { RoundRobin } from '../../../../src/entries/balancer.js';
-import { hedged, retrying } from '../../../../src/entries/balancer/layers.js';
-import { rollingRestart } from '../../../../src/entries/health.js';
-import { openRequests } from '../../../../src/entries/host.js';
-import { balancedFetch } from '../../../../src/entries/http.js';
-import { gather, Hints, majority, or, readRepair, sloppyQuorum } from '../../../../src/entries/quorum.js';
-import * as r from '../../../../src/entries/resilience.js';
-import { defineService, implement, method, rpcClient, rpcServer } from '../../../../src/entries/rpc.js';
-import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import type { Row, Table } from '../driver.js';
-import { HTTP_FAULTS } from '../faults.js';
-import type { Trial } from '../trial.js';
+import { RoundRobin } from '../../../../src/entries/balancer.ts';
+import { hedged, retrying } from '../../../../src/entries/balancer/layers.ts';
+import { rollingRestart } from '../../../../src/entries/health.ts';
+import { openRequests } from '../../../../src/entries/host.ts';
+import { balancedFetch } from '../../../../src/entries/http.ts';
+import { gather, Hints, majority, or, readRepair, sloppyQuorum } from '../../../../src/entries/quorum.ts';
+import * as r from '../../../../src/entries/resilience.ts';
+import { defineService, implement, method, rpcClient, rpcServer } from '../../../../src/entries/rpc.ts';
+import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import type { Row, Table } from '../driver.ts';
+import { HTTP_FAULTS } from '../faults.ts';
+import type { Trial } from '../trial.ts';
 
 const idempotent = true;
 

@@ -1,10 +1,10 @@
 import type { ConformanceCase } from 'quorate/testing';
-import { WebSocketFixture } from './fixture.js';
-import { connectionCases } from './connection-cases.js';
-import { messageCases } from './message-cases.js';
-import { refusalCases } from './refusal-cases.js';
-import { requestCases } from './request-cases.js';
-import type { Dialer, WebSocketSettings } from './settings.js';
+import { WebSocketFixture } from './fixture.ts';
+import { connectionCases } from './connection-cases.ts';
+import { messageCases } from './message-cases.ts';
+import { refusalCases } from './refusal-cases.ts';
+import { requestCases } from './request-cases.ts';
+import type { Dialer, WebSocketSettings } from './settings.ts';
 
 /** Test cases by name. Each gets a fresh fixture. */
 export type WebSocketCases = Readonly<Record<string, (fixture: WebSocketFixture) => Promise<void>>>;

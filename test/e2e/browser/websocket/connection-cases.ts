@@ -1,9 +1,9 @@
-import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.js';
-import type { ChannelRecorder } from '../../../../src/tools/testing/conformance/channel-recorder.js';
-import type { WebSocketFixture } from './fixture.js';
-import type { WebSocketCases } from './cases.js';
-import { TIMEOUT_MS } from './control.js';
-import { NODE } from './settings.js';
+import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.ts';
+import type { ChannelRecorder } from '../../../../src/tools/testing/conformance/channel-recorder.ts';
+import type { WebSocketFixture } from './fixture.ts';
+import type { WebSocketCases } from './cases.ts';
+import { TIMEOUT_MS } from './control.ts';
+import { NODE } from './settings.ts';
 import type { PlatformWebSocket, WebSocketConstructor } from 'quorate/transport/websocket';
 
 /** The `readyState` of a WebSocket that is closed. */

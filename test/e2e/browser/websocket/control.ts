@@ -1,5 +1,5 @@
 import { systemClock } from 'quorate/core';
-import type { NodeStatus, ControlCommand } from './settings.js';
+import type { NodeStatus, ControlCommand } from './settings.ts';
 
 /** The timeout for any expected event. */
 export const TIMEOUT_MS = 10_000;

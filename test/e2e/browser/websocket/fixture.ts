@@ -4,9 +4,9 @@ import {
   type StreamTransport,
   type WebSocketTransportOptions,
 } from 'quorate/transport/websocket';
-import { ChannelRecorder } from '../../../../src/tools/testing/conformance/channel-recorder.js';
-import { Control, TIMEOUT_MS } from './control.js';
-import { CLUSTER, NODE, SECRET, type Dialer, type WebSocketSettings } from './settings.js';
+import { ChannelRecorder } from '../../../../src/tools/testing/conformance/channel-recorder.ts';
+import { Control, TIMEOUT_MS } from './control.ts';
+import { CLUSTER, NODE, SECRET, type Dialer, type WebSocketSettings } from './settings.ts';
 
 /** Gives each client a unique id, so that the node does not mistake it for an earlier client. */
 let clientCount = 0;

@@ -1,10 +1,10 @@
 import { messagePackCodec } from 'quorate/codec';
 import type { Transport } from 'quorate/core';
-import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.js';
-import { messageValues } from '../../../../src/tools/testing/conformance/values.js';
-import type { WebSocketFixture } from './fixture.js';
-import type { WebSocketCases } from './cases.js';
-import { NODE } from './settings.js';
+import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.ts';
+import { messageValues } from '../../../../src/tools/testing/conformance/values.ts';
+import type { WebSocketFixture } from './fixture.ts';
+import type { WebSocketCases } from './cases.ts';
+import { NODE } from './settings.ts';
 
 const MESSAGE_COUNT = 5000;
 

@@ -5,8 +5,8 @@ import {
   type WebSocketListen,
   type WebSocketTransport,
 } from 'quorate/transport/websocket/node';
-import { Relay } from '../../../support/relay.js';
-import { CLUSTER, NODE, SECRET, type NodeStatus } from './settings.js';
+import { Relay } from '../../../support/relay.ts';
+import { CLUSTER, NODE, SECRET, type NodeStatus } from './settings.ts';
 
 const FREE_PORT = { host: '127.0.0.1', port: 0 };
 

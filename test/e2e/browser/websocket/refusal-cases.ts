@@ -1,9 +1,9 @@
 import type { QuorateError } from 'quorate/core';
 import { ConnectionRefusedError } from 'quorate/transport/websocket';
-import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.js';
-import type { WebSocketFixture } from './fixture.js';
-import type { WebSocketCases } from './cases.js';
-import type { NodeStatus } from './settings.js';
+import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.ts';
+import type { WebSocketFixture } from './fixture.ts';
+import type { WebSocketCases } from './cases.ts';
+import type { NodeStatus } from './settings.ts';
 
 /** Cases for refused connections, and the reason that each side reports. */
 export const refusalCases: WebSocketCases = {

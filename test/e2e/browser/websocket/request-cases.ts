@@ -1,9 +1,9 @@
 import { isQuorateError, systemClock } from 'quorate/core';
 import { openRequests, RequestError, type Requests } from 'quorate/host';
-import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.js';
-import type { WebSocketFixture } from './fixture.js';
-import type { WebSocketCases } from './cases.js';
-import { NODE } from './settings.js';
+import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.ts';
+import type { WebSocketFixture } from './fixture.ts';
+import type { WebSocketCases } from './cases.ts';
+import { NODE } from './settings.ts';
 
 /** Cases for requests in both directions, covering success, failure and an unknown outcome. */
 export const requestCases: WebSocketCases = {

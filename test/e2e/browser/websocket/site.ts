@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { NodeSide } from './node-side.js';
-import type { NodeStatus, ControlCommand, WebSocketSettings } from './settings.js';
+import { NodeSide } from './node-side.ts';
+import type { NodeStatus, ControlCommand, WebSocketSettings } from './settings.ts';
 
 const PAGE = '<!doctype html><title>quorate</title>';
 

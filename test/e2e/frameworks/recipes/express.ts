@@ -3,7 +3,7 @@ import express from 'express';
 import { fetchListener, GracefulServer } from 'quorate/http/node';
 import { inspect } from 'quorate/inspect';
 import { httpHandler } from 'quorate/rpc/http';
-import { limiter, metrics, port, rpc } from './parts.js';
+import { limiter, metrics, port, rpc } from './parts.ts';
 
 const app = express();
 const web = new GracefulServer(app.listen(port), { delayMs: 5000, stopOnSignals: true });

@@ -3,7 +3,7 @@ import Fastify, { type RouteHandler } from 'fastify';
 import { fetchListener, GracefulServer, stopOnSignals, type FetchHandler } from 'quorate/http/node';
 import { inspect } from 'quorate/inspect';
 import { httpHandler } from 'quorate/rpc/http';
-import { limiter, metrics, port, rpc } from './parts.js';
+import { limiter, metrics, port, rpc } from './parts.ts';
 
 function route(handler: FetchHandler): RouteHandler {
   const listener = fetchListener(handler);

@@ -4,7 +4,7 @@ import { Hono } from 'hono';
 import { fetchListener, GracefulServer } from 'quorate/http/node';
 import { inspect } from 'quorate/inspect';
 import { httpHandler } from 'quorate/rpc/http';
-import { limiter, metrics, port, rpc } from './parts.js';
+import { limiter, metrics, port, rpc } from './parts.ts';
 
 const app = new Hono();
 const server = createServer(fetchListener(app.fetch)).listen(port);

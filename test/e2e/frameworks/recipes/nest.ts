@@ -5,7 +5,7 @@ import type { NestExpressApplication } from '@nestjs/platform-express';
 import { fetchListener, GracefulServer } from 'quorate/http/node';
 import { inspect } from 'quorate/inspect';
 import { httpHandler } from 'quorate/rpc/http';
-import { limiter, metrics, port, rpc } from './parts.js';
+import { limiter, metrics, port, rpc } from './parts.ts';
 
 @Module({})
 class AppModule {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { Distances, Membership } from '../../../../src/entries/membership.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { Distances, Membership } from '../../../../src/entries/membership.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
 
 it('members estimate round-trip times from their pings', async () => {
   const clock = new VirtualClock();

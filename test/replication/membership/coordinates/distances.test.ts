@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { distance } from '../../../../src/replication/membership/coordinates/coordinate.js';
-import { Distances } from '../../../../src/replication/membership/coordinates/distances.js';
-import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.js';
+import { distance } from '../../../../src/replication/membership/coordinates/coordinate.ts';
+import { Distances } from '../../../../src/replication/membership/coordinates/distances.ts';
+import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.ts';
 
 it("`Distances` uses each peer's latest coordinate, and publishes the local coordinate", () => {
   let answered: (ping: object) => void = () => {};

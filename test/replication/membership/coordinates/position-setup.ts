@@ -1,6 +1,6 @@
-import { seededRandom } from '../../../../src/entries/core.js';
-import { distance } from '../../../../src/replication/membership/coordinates/coordinate.js';
-import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { distance } from '../../../../src/replication/membership/coordinates/coordinate.ts';
+import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.ts';
 
 /** Models round-trip times between `size` processes, with regions, an access latency per process, and noise. */
 function syntheticNetwork(size: number, seed: number) {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { isCoordinate } from '../../../../src/replication/membership/coordinates/coordinate.js';
-import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.js';
-import { budget, FIRST_SEED, isThorough } from '../../../support/budget.js';
-import { settle } from './position-setup.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { isCoordinate } from '../../../../src/replication/membership/coordinates/coordinate.ts';
+import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.ts';
+import { budget, FIRST_SEED, isThorough } from '../../../support/budget.ts';
+import { settle } from './position-setup.ts';
 
 const centre = (all: readonly NetworkPosition[]): number => {
   const sums = Array.from({ length: 8 }, (_, i) => all.reduce((sum, { coordinate }) => sum + coordinate[i]!, 0));

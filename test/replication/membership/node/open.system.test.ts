@@ -1,13 +1,13 @@
 import { getEventListeners, once } from 'node:events';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { Membership } from '../../../../src/entries/membership.js';
+import { Membership } from '../../../../src/entries/membership.ts';
 import {
   openMembership,
   type GroupMember,
   type OpenMembershipOptions,
-} from '../../../../src/entries/membership/node.js';
-import { openGossipTransport } from '../../../../src/entries/transport/gossip.js';
-import { catchWarnings } from '../../../support/warnings.js';
+} from '../../../../src/entries/membership/node.ts';
+import { openGossipTransport } from '../../../../src/entries/transport/gossip.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 };
 let open: { close(): Promise<void> }[] = [];

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { openMembership, type OpenMembershipOptions } from '../../../../src/entries/membership/node.js';
+import { openMembership, type OpenMembershipOptions } from '../../../../src/entries/membership/node.ts';
 
 async function open(name: string, options: Partial<OpenMembershipOptions> = {}) {
   const member = await openMembership({ name, listen: { host: '127.0.0.1', port: 0 }, preset: 'local', ...options });

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { handleKeyQueries, rotateKey } from '../../../../src/replication/membership/node/rotate-key.js';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { handleKeyQueries, rotateKey } from '../../../../src/replication/membership/node/rotate-key.ts';
 
 /** Fakes a group whose keyring has two old keys. Member b misses query number `missed`. */
 function group(missed = 0) {

@@ -1,10 +1,10 @@
 import { onTestFinished } from 'vitest';
-import { onAbort } from '../../../../src/base/waiting/index.js';
-import { Membership } from '../../../../src/entries/membership.js';
-import type { GossipTransport } from '../../../../src/entries/transport/gossip.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { Seeds } from '../../../../src/replication/membership/node/seeds.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { onAbort } from '../../../../src/base/waiting/index.ts';
+import { Membership } from '../../../../src/entries/membership.ts';
+import type { GossipTransport } from '../../../../src/entries/transport/gossip.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { Seeds } from '../../../../src/replication/membership/node/seeds.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 /** Members on a virtual clock. `web` has one seed, and always draws the longest backoff. */
 export class SeedScenario extends VirtualTime {

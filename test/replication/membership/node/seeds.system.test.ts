@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SeedScenario } from './seeds-setup.js';
+import { SeedScenario } from './seeds-setup.ts';
 
 describe('a member whose seed is gone', () => {
   it.each([

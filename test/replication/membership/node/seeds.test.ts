@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { QuorateError, seededRandom } from '../../../../src/entries/core.js';
-import { checkSeeds, Seeds } from '../../../../src/replication/membership/node/seeds.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { SeedScenario } from './seeds-setup.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { QuorateError, seededRandom } from '../../../../src/entries/core.ts';
+import { checkSeeds, Seeds } from '../../../../src/replication/membership/node/seeds.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { SeedScenario } from './seeds-setup.ts';
 
 describe('a member whose seed is gone', () => {
   it('does not rejoin after leaving, even if the seed returns', async () => {

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { openMembership } from '../../../../src/entries/membership/node.js';
-import { bundle } from '../../../e2e/process/bundle.js';
+import { openMembership } from '../../../../src/entries/membership/node.ts';
+import { bundle } from '../../../e2e/process/bundle.ts';
 
 it('a member leaves before a signal ends the process', async () => {
   await using a = await openMembership({ name: 'a', listen: { host: '127.0.0.1', port: 0 }, preset: 'local' });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, MalformedError, seededRandom } from 'quorate/core';
 import { answerComparison, beginComparison, RangeSet, type ComparisonOptions } from 'quorate/merge/ranges';
-import { budget, isThorough } from '../../../support/budget.js';
+import { budget, isThorough } from '../../../support/budget.ts';
 
 type Versions = ReadonlyMap<string, string>;
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { RangeSet } from 'quorate/merge/ranges';
-import { budget } from '../../../support/budget.js';
+import { budget } from '../../../support/budget.ts';
 
 /** Reference implementation: recomputes the sum of a range from scratch. Also checks the keys that `set` lists. */
 function naiveSum(set: RangeSet, versions: ReadonlyMap<string, string>, from: string, to: string | null): unknown {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { RangeSet } from '../../../../src/replication/merge/ranges/range-set.js';
+import { RangeSet } from '../../../../src/replication/merge/ranges/range-set.ts';
 
 it.each([1, 7, 600])(
   'a multi-page `RangeSet` splits and sums ranges correctly (keys inserted with stride %i)',

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { createFastPaxos, parseFastPaxosMessage, parsePaxosMessage } from '../../../../src/entries/paxos/core.js';
-import { ballot, ScriptedNode, value } from '../single-decree/script.js';
+import { createFastPaxos, parseFastPaxosMessage, parsePaxosMessage } from '../../../../src/entries/paxos/core.ts';
+import { ballot, ScriptedNode, value } from '../single-decree/script.ts';
 
 const members = ['a', 'b', 'c', 'd', 'e'];
 

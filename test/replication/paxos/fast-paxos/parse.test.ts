@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseFastPaxosMessage } from '../../../../src/replication/paxos/fast-paxos/machine.js';
-import { parsePaxosMessage } from '../../../../src/replication/paxos/single-decree/parse.js';
+import { parseFastPaxosMessage } from '../../../../src/replication/paxos/fast-paxos/machine.ts';
+import { parsePaxosMessage } from '../../../../src/replication/paxos/single-decree/parse.ts';
 
 const ballot = { round: 2, proposer: 'a' };
 const promise = (acceptedIn: unknown) => ({

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { fastPaxos } from '../../../../src/entries/quorum.js';
-import { acceptFast, fastValueToKeep } from '../../../../src/replication/paxos/fast-paxos/rules.js';
-import { ballot, value } from '../single-decree/script.js';
+import { fastPaxos } from '../../../../src/entries/quorum.ts';
+import { acceptFast, fastValueToKeep } from '../../../../src/replication/paxos/fast-paxos/rules.ts';
+import { ballot, value } from '../single-decree/script.ts';
 
 const members = ['a', 'b', 'c', 'd', 'e'];
 const { fast } = fastPaxos(members); // four of five

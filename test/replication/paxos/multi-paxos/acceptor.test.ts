@@ -5,8 +5,8 @@ import type {
   MultiPaxosMessage,
   MultiPaxosOptions,
   MultiPaxosRecord,
-} from '../../../../src/entries/paxos/core.js';
-import { bootstrapRecords, Member, outputsOfType } from './script.js';
+} from '../../../../src/entries/paxos/core.ts';
+import { bootstrapRecords, Member, outputsOfType } from './script.ts';
 
 const ballot = (round: number, proposer: string): Ballot => ({ round, proposer });
 const first = ballot(1, 'b');

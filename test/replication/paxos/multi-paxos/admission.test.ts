@@ -6,8 +6,8 @@ import {
   type Ballot,
   type MultiPaxosMessage,
   type MultiPaxosRecord,
-} from '../../../../src/entries/paxos/core.js';
-import { bootstrapRecords, Member, outputsOfType } from './script.js';
+} from '../../../../src/entries/paxos/core.ts';
+import { bootstrapRecords, Member, outputsOfType } from './script.ts';
 
 const introduction: MultiPaxosMessage = { type: 'introduction', identity: 'theirs' };
 const first: Ballot = { round: 1, proposer: 'b' };

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
-import { isNodeId } from '../../../../src/entries/core.js';
-import type { Member, Membership } from '../../../../src/entries/host.js';
-import { compareBallots, type Ballot } from '../../../../src/replication/paxos/ballot.js';
-import type { LogEntry, MultiPaxosRecord, Vote } from '../../../../src/replication/paxos/multi-paxos/entry.js';
-import type { MultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/messages.js';
+import { isNodeId } from '../../../../src/entries/core.ts';
+import type { Member, Membership } from '../../../../src/entries/host.ts';
+import { compareBallots, type Ballot } from '../../../../src/replication/paxos/ballot.ts';
+import type { LogEntry, MultiPaxosRecord, Vote } from '../../../../src/replication/paxos/multi-paxos/entry.ts';
+import type { MultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/messages.ts';
 
 const count = fc.oneof(fc.nat({ max: 20 }), fc.maxSafeNat());
 const logIndex = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER - 1 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Ballot, LogEntry, MultiPaxosMessage } from '../../../../src/entries/paxos/core.js';
-import { bootstrapRecords, Member } from './script.js';
+import type { Ballot, LogEntry, MultiPaxosMessage } from '../../../../src/entries/paxos/core.ts';
+import { bootstrapRecords, Member } from './script.ts';
 
 const ballot = (round: number, proposer: string): Ballot => ({ round, proposer });
 const entry = (index: number, proposedIn: Ballot, value = index): LogEntry => {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../../src/base/core/errors.js';
-import { chunksOf } from '../../../../src/io/driver/checkpoint.js';
-import { CheckpointDownload } from '../../../../src/replication/paxos/multi-paxos/checkpoint-download.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+import { QuorateError } from '../../../../src/base/core/errors.ts';
+import { chunksOf } from '../../../../src/io/driver/checkpoint.ts';
+import { CheckpointDownload } from '../../../../src/replication/paxos/multi-paxos/checkpoint-download.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
 const BYTES = [...Array(40).keys()];
 type Answer = { afterMs?: number; code?: string; length?: number } | false;

@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { messagePackCodec } from '../../../../src/base/codec/messagepack.js';
-import { openRequests } from '../../../../src/entries/host.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { CheckpointTransfers } from '../../../../src/replication/paxos/multi-paxos/checkpoints.js';
-import { resolveNodeOptions } from '../../../../src/replication/paxos/multi-paxos/node-options.js';
-import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
-import { source } from '../../../io/storage/records.js';
-import { noopStateMachine, memoryNodeOptions } from '../../log/house-scenes.js';
+import { messagePackCodec } from '../../../../src/base/codec/messagepack.ts';
+import { openRequests } from '../../../../src/entries/host.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { CheckpointTransfers } from '../../../../src/replication/paxos/multi-paxos/checkpoints.ts';
+import { resolveNodeOptions } from '../../../../src/replication/paxos/multi-paxos/node-options.ts';
+import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.ts';
+import { source } from '../../../io/storage/records.ts';
+import { noopStateMachine, memoryNodeOptions } from '../../log/house-scenes.ts';
 
 describe("fetching a peer's checkpoint", () => {
   const membership = { voters: [{ id: 'a', address: null }], learners: [] };

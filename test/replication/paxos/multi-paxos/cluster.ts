@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../../src/entries/core.js';
-import { idsOf, type Membership, type MembershipChange } from '../../../../src/entries/host.js';
+import type { NodeId } from '../../../../src/entries/core.ts';
+import { idsOf, type Membership, type MembershipChange } from '../../../../src/entries/host.ts';
 import type {
   LogEntry,
   MultiPaxosCommand,
@@ -10,16 +10,16 @@ import type {
   MultiPaxosRecord,
   MultiPaxosState,
   SnapshotHeader,
-} from '../../../../src/entries/paxos/core.js';
-import { flexible, isQuorum, majority, type FlexibleSystem } from '../../../../src/entries/quorum.js';
+} from '../../../../src/entries/paxos/core.ts';
+import { flexible, isQuorum, majority, type FlexibleSystem } from '../../../../src/entries/quorum.ts';
 import {
   InvariantViolation,
   type Scenario,
   type SimulatedDisk,
   type SimulatedHost,
-} from '../../../../src/entries/testing.js';
-import { flowControlOf, flowControlProblem } from '../../consensus/flow-control.js';
-import type * as Paxos from '../../../../src/entries/paxos/core.js';
+} from '../../../../src/entries/testing.ts';
+import { flowControlOf, flowControlProblem } from '../../consensus/flow-control.ts';
+import type * as Paxos from '../../../../src/entries/paxos/core.ts';
 
 /** The module under test: the real one, or a copy with a bug. */
 export type PaxosModule = Pick<

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createDivergenceChecks, LogSampler } from '../../../../src/replication/paxos/multi-paxos/divergence-checks.js';
+import { createDivergenceChecks, LogSampler } from '../../../../src/replication/paxos/multi-paxos/divergence-checks.ts';
 
 const ballot = (round: number) => ({ round, proposer: 'a' });
 const entry = (index: number, round = 3) => ({ index, ballot: ballot(round) });

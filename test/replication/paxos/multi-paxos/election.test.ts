@@ -5,8 +5,8 @@ import type {
   MultiPaxosMessage,
   MultiPaxosRecord,
   Vote,
-} from '../../../../src/entries/paxos/core.js';
-import { bootstrapRecords, leaderOf, Member } from './script.js';
+} from '../../../../src/entries/paxos/core.ts';
+import { bootstrapRecords, leaderOf, Member } from './script.ts';
 
 const first: Ballot = { round: 1, proposer: 'a' };
 const old: Ballot = { round: 1, proposer: 'Z' };

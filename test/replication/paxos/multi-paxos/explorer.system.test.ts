@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { exploreMachines } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { multiPaxos, type MultiPaxosModelOptions } from '../../../stress/models/multi-paxos.js';
+import { exploreMachines } from '../../../../src/entries/testing.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { multiPaxos, type MultiPaxosModelOptions } from '../../../stress/models/multi-paxos.ts';
 
 const cases: [string, MultiPaxosModelOptions][] = [
   ['two ballots, two proposals', { ballots: 2, proposals: 2, network: { maxInFlight: budget(2, 3), lossy: true } }],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Ballot, MultiPaxosCommand, MultiPaxosMessage } from '../../../../src/entries/paxos/core.js';
-import { leaderOf, outputsOfType, type Member } from './script.js';
+import type { Ballot, MultiPaxosCommand, MultiPaxosMessage } from '../../../../src/entries/paxos/core.ts';
+import { leaderOf, outputsOfType, type Member } from './script.ts';
 
 const first: Ballot = { round: 1, proposer: 'a' };
 const accepted = (acceptedIndex: number, round = 0, ballot = first): MultiPaxosMessage => {

@@ -6,8 +6,8 @@ import type {
   MultiPaxosMessage,
   MultiPaxosRecord,
   Vote,
-} from '../../../../src/entries/paxos/core.js';
-import { bootstrapRecords, Member } from './script.js';
+} from '../../../../src/entries/paxos/core.ts';
+import { bootstrapRecords, Member } from './script.ts';
 
 const first: Ballot = { round: 1, proposer: 'a' };
 const promised = (ballot: Ballot, from = 1, ...votes: readonly Vote[]): MultiPaxosMessage => {

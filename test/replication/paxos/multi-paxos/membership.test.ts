@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { choose } from '../../../../src/entries/quorum.js';
-import { canReach } from '../../../../src/replication/paxos/multi-paxos/membership.js';
-import { machineStatus, diagnosticsOf } from '../../../../src/replication/paxos/multi-paxos/node-status.js';
-import { resolveOptions } from '../../../../src/replication/paxos/multi-paxos/options.js';
-import { leaderOf, Member, outputsOfType } from './script.js';
+import { choose } from '../../../../src/entries/quorum.ts';
+import { canReach } from '../../../../src/replication/paxos/multi-paxos/membership.ts';
+import { machineStatus, diagnosticsOf } from '../../../../src/replication/paxos/multi-paxos/node-status.ts';
+import { resolveOptions } from '../../../../src/replication/paxos/multi-paxos/options.ts';
+import { leaderOf, Member, outputsOfType } from './script.ts';
 
 const votersOf = (ids: string) => ({ voters: [...ids].map((id) => ({ id, address: null })), learners: [] });
 

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { MalformedError } from '../../../../src/entries/core.js';
-import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.js';
-import { multiPaxosCodec } from '../../../../src/replication/paxos/multi-paxos/message-codec.js';
-import type { Accept, MultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/messages.js';
-import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.js';
-import { budget } from '../../../support/budget.js';
-import { message } from './any-message.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { MalformedError } from '../../../../src/entries/core.ts';
+import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.ts';
+import { multiPaxosCodec } from '../../../../src/replication/paxos/multi-paxos/message-codec.ts';
+import type { Accept, MultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/messages.ts';
+import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.ts';
+import { budget } from '../../../support/budget.ts';
+import { message } from './any-message.ts';
 
 const codec = multiPaxosCodec();
 const plain = messagePackCodec();

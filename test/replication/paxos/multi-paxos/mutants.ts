@@ -1,4 +1,4 @@
-import type { Mutant } from '../../../support/mutants.js';
+import type { Mutant } from '../../../support/mutants.ts';
 
 const ballots = 'test/replication/paxos/multi-paxos/ballots.test.ts';
 const explorer = 'test/replication/paxos/multi-paxos/explorer.system.test.ts';

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../../src/entries/core.js';
-import { MultiPaxosNode, type MultiPaxosNodeOptions } from '../../../../src/entries/paxos.js';
-import { startLogCluster, type LogCluster, type MemberOptions } from '../../log/log-cluster.js';
+import type { NodeId } from '../../../../src/entries/core.ts';
+import { MultiPaxosNode, type MultiPaxosNodeOptions } from '../../../../src/entries/paxos.ts';
+import { startLogCluster, type LogCluster, type MemberOptions } from '../../log/log-cluster.ts';
 
 type Options = MultiPaxosNodeOptions<string>;
 type Cluster = LogCluster<MultiPaxosNode<string>, Options>;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeId, Transport } from '../../../../src/entries/core.js';
-import { openRequests } from '../../../../src/entries/host.js';
-import { choose, flexible } from '../../../../src/entries/quorum.js';
-import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
-import { line, numberedLines, write } from '../../log/log-cluster.js';
-import { startCluster } from './node-setup.js';
+import type { NodeId, Transport } from '../../../../src/entries/core.ts';
+import { openRequests } from '../../../../src/entries/host.ts';
+import { choose, flexible } from '../../../../src/entries/quorum.ts';
+import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.ts';
+import { line, numberedLines, write } from '../../log/log-cluster.ts';
+import { startCluster } from './node-setup.ts';
 
 const member = (id: string, address: string | null = null) => ({ id, address });
 const members = (...ids: string[]) => ids.map((id) => member(id));

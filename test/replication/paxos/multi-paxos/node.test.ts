@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { choose, flexible } from '../../../../src/entries/quorum.js';
-import { line, numberedLines, write } from '../../log/log-cluster.js';
-import { startCluster } from './node-setup.js';
+import { choose, flexible } from '../../../../src/entries/quorum.ts';
+import { line, numberedLines, write } from '../../log/log-cluster.ts';
+import { startCluster } from './node-setup.ts';
 
 describe('MultiPaxosNode', () => {
   it('applies a proposal on all members and resolves with the result', async () => {

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.js';
-import type { Accept, MultiPaxosMessage, Promised } from '../../../../src/replication/paxos/multi-paxos/messages.js';
-import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.js';
-import { budget } from '../../../support/budget.js';
-import { message } from './any-message.js';
+import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.ts';
+import type { Accept, MultiPaxosMessage, Promised } from '../../../../src/replication/paxos/multi-paxos/messages.ts';
+import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.ts';
+import { budget } from '../../../support/budget.ts';
+import { message } from './any-message.ts';
 
 const ballot = { round: 4, proposer: 'b' };
 const older = { round: 2, proposer: 'c' };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseMultiPaxosMessage } from '../../../../src/entries/paxos/core.js';
-import { Member } from './script.js';
+import { parseMultiPaxosMessage } from '../../../../src/entries/paxos/core.ts';
+import { Member } from './script.ts';
 
 const prepare = (proposer: string, round = 2) => ({ type: 'prepare', ballot: { round, proposer }, from: 1 }) as const;
 const request = (proposer: string) => ({ ...prepare(proposer), preVote: 'request' }) as const;

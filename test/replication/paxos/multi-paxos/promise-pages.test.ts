@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { multiPaxosCodec } from '../../../../src/entries/paxos.js';
-import type { LogEntry } from '../../../../src/entries/paxos/core.js';
-import { bootstrapRecords, Member } from './script.js';
+import { multiPaxosCodec } from '../../../../src/entries/paxos.ts';
+import type { LogEntry } from '../../../../src/entries/paxos/core.ts';
+import { bootstrapRecords, Member } from './script.ts';
 
 /** An acceptor with `count` entries from a leader that has gone silent. */
 function acceptor(count: number, bytes: number, chosenIndex = 0, proposer = 'b'): Member {

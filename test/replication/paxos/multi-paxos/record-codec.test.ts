@@ -1,16 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { MalformedError, type JournalRecord } from '../../../../src/entries/core.js';
-import type { SnapshotHeader } from '../../../../src/replication/paxos/multi-paxos/commands.js';
-import type { VoteRecord } from '../../../../src/replication/paxos/multi-paxos/entry.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { MalformedError, type JournalRecord } from '../../../../src/entries/core.ts';
+import type { SnapshotHeader } from '../../../../src/replication/paxos/multi-paxos/commands.ts';
+import type { VoteRecord } from '../../../../src/replication/paxos/multi-paxos/entry.ts';
 import {
   decodeRecord,
   encodeRecords,
   snapshotHeader,
-} from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
-import { budget } from '../../../support/budget.js';
-import { record } from './any-message.js';
+} from '../../../../src/replication/paxos/multi-paxos/record-codec.ts';
+import { budget } from '../../../support/budget.ts';
+import { record } from './any-message.ts';
 
 const codec = messagePackCodec();
 const ballot = { round: 3, proposer: 'a' };

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import type { NodeId } from '../../../../src/entries/core.js';
-import { calmConditions, simulate, type TimedFault } from '../../../../src/entries/testing.js';
-import { seedsFor } from '../../../support/budget.js';
-import { MultiPaxosCluster, MultiPaxosStats } from './cluster.js';
-import * as paxos from '../../../../src/entries/paxos/core.js';
+import type { NodeId } from '../../../../src/entries/core.ts';
+import { calmConditions, simulate, type TimedFault } from '../../../../src/entries/testing.ts';
+import { seedsFor } from '../../../support/budget.ts';
+import { MultiPaxosCluster, MultiPaxosStats } from './cluster.ts';
+import * as paxos from '../../../../src/entries/paxos/core.ts';
 
 const nodes: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
 const isInMinority = (id: NodeId): boolean => id === 'd' || id === 'e';

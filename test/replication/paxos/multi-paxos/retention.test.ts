@@ -5,8 +5,8 @@ import {
   replayMultiPaxos,
   replayMultiPaxosSnapshot,
   type Ballot,
-} from '../../../../src/entries/paxos/core.js';
-import { bootstrapRecords, Member } from './script.js';
+} from '../../../../src/entries/paxos/core.ts';
+import { bootstrapRecords, Member } from './script.ts';
 
 const first: Ballot = { round: 1, proposer: 'a' };
 const ENTRIES = 100;

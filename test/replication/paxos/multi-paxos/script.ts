@@ -1,4 +1,4 @@
-import { NOTHING, type Decision, type NodeId, type Outgoing } from '../../../../src/entries/core.js';
+import { NOTHING, type Decision, type NodeId, type Outgoing } from '../../../../src/entries/core.ts';
 import {
   createMultiPaxos,
   initialMultiPaxosState,
@@ -9,7 +9,7 @@ import {
   type MultiPaxosOptions,
   type MultiPaxosOutput,
   type MultiPaxosRecord,
-} from '../../../../src/entries/paxos/core.js';
+} from '../../../../src/entries/paxos/core.ts';
 
 const MEMBERS: readonly NodeId[] = ['a', 'b', 'c'];
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import * as paxos from '../../../../src/entries/paxos/core.js';
-import { seedsFor } from '../../../support/budget.js';
-import { hasDefaultSeeds } from '../../seeds.js';
-import { MultiPaxosStats } from './cluster.js';
-import { simulateMultiPaxos } from './simulation.js';
+import * as paxos from '../../../../src/entries/paxos/core.ts';
+import { seedsFor } from '../../../support/budget.ts';
+import { hasDefaultSeeds } from '../../seeds.ts';
+import { MultiPaxosStats } from './cluster.ts';
+import { simulateMultiPaxos } from './simulation.ts';
 
 // Skips the first two seeds, which `npm test` covers.
 const seeds = seedsFor(9, 60).slice(2);

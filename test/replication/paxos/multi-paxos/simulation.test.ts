@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import * as paxos from '../../../../src/entries/paxos/core.js';
-import { seedsFor } from '../../../support/budget.js';
-import { MultiPaxosStats } from './cluster.js';
-import { simulateMultiPaxos } from './simulation.js';
+import * as paxos from '../../../../src/entries/paxos/core.ts';
+import { seedsFor } from '../../../support/budget.ts';
+import { MultiPaxosStats } from './cluster.ts';
+import { simulateMultiPaxos } from './simulation.ts';
 
 it.each(seedsFor(2, 2))('a cluster of Multi-Paxos keeps every invariant, and recovers: seed %i', (seed) => {
   expect(() => simulateMultiPaxos({ seed }, paxos, new MultiPaxosStats())).not.toThrow();

@@ -1,15 +1,15 @@
-import { seededRandom, type NodeId } from '../../../../src/entries/core.js';
-import { choose, flexible } from '../../../../src/entries/quorum.js';
+import { seededRandom, type NodeId } from '../../../../src/entries/core.ts';
+import { choose, flexible } from '../../../../src/entries/quorum.ts';
 import {
   nemesis,
   simulate,
   type Conditions,
   type NemesisWeights,
   type TimedFault,
-} from '../../../../src/entries/testing.js';
-import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
-import { MultiPaxosCluster, MultiPaxosStats, type PaxosModule, type Setup } from './cluster.js';
-import * as paxos from '../../../../src/entries/paxos/core.js';
+} from '../../../../src/entries/testing.ts';
+import type { RunResult, SeededRun } from '../../../support/commands/simulations.ts';
+import { MultiPaxosCluster, MultiPaxosStats, type PaxosModule, type Setup } from './cluster.ts';
+import * as paxos from '../../../../src/entries/paxos/core.ts';
 
 type Random = () => number;
 const pick = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;

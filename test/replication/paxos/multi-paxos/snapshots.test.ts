@@ -6,8 +6,8 @@ import {
   type Ballot,
   type LogEntry,
   type MultiPaxosMessage,
-} from '../../../../src/entries/paxos/core.js';
-import { Member, outputsOfType } from './script.js';
+} from '../../../../src/entries/paxos/core.ts';
+import { Member, outputsOfType } from './script.ts';
 
 const ballot: Ballot = { round: 1, proposer: 'b' };
 const entry = (index: number): LogEntry => ({ type: 'command', index, ballot, data: new Uint8Array(1) });

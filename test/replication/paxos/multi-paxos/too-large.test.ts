@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Ballot, LogEntry, MultiPaxosMessage, Vote } from '../../../../src/entries/paxos/core.js';
-import { machineStatus } from '../../../../src/replication/paxos/multi-paxos/node-status.js';
-import { bootstrapRecords, Member } from './script.js';
+import type { Ballot, LogEntry, MultiPaxosMessage, Vote } from '../../../../src/entries/paxos/core.ts';
+import { machineStatus } from '../../../../src/replication/paxos/multi-paxos/node-status.ts';
+import { bootstrapRecords, Member } from './script.ts';
 
 const first: Ballot = { round: 1, proposer: 'a' };
 const accepted = (acceptedIndex: number, round = 0): MultiPaxosMessage => {

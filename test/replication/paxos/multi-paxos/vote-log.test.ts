@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { initialMultiPaxosState } from '../../../../src/entries/paxos/core.js';
-import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.js';
-import { evictSettled } from '../../../../src/replication/paxos/multi-paxos/state.js';
+import { initialMultiPaxosState } from '../../../../src/entries/paxos/core.ts';
+import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.ts';
+import { evictSettled } from '../../../../src/replication/paxos/multi-paxos/state.ts';
 import {
   ballotAt,
   compact,
@@ -17,7 +17,7 @@ import {
   evictBelow,
   inLogOrder,
   spanToRead,
-} from '../../../../src/replication/paxos/multi-paxos/vote-log.js';
+} from '../../../../src/replication/paxos/multi-paxos/vote-log.ts';
 
 const ballot = { round: 1, proposer: 'a' };
 const entry = (index: number): LogEntry => ({ type: 'command', index, ballot, data: new Uint8Array(1) });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RegisterItems } from '../../../../src/entries/paxos/core.js';
-import { ballot, ScriptedNode } from './script.js';
+import type { RegisterItems } from '../../../../src/entries/paxos/core.ts';
+import { ballot, ScriptedNode } from './script.ts';
 
 const proposal = (round: number, proposer: string, value: unknown): RegisterItems['accept'] => {
   return { key: 'k', ballot: ballot(round, proposer), value, applied: { [proposer]: round }, next: null };

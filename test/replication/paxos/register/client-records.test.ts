@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { parseRegisterMessage } from '../../../../src/entries/paxos/core.js';
-import { toPatch } from '../../../../src/replication/paxos/register/patches.js';
-import { newCluster } from './node-cluster.js';
-import { ballot, ScriptedNode } from './script.js';
+import { parseRegisterMessage } from '../../../../src/entries/paxos/core.ts';
+import { toPatch } from '../../../../src/replication/paxos/register/patches.ts';
+import { newCluster } from './node-cluster.ts';
+import { ballot, ScriptedNode } from './script.ts';
 
 const by = (client: string) => ({ once: { client, sequence: 1 } });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RegisterItems } from '../../../../src/entries/paxos/core.js';
-import { ballot, ScriptedNode } from './script.js';
+import type { RegisterItems } from '../../../../src/entries/paxos/core.ts';
+import { ballot, ScriptedNode } from './script.ts';
 
 /** Deletes a register with the help of `b`; `c` has not answered yet. */
 function startDeletion(undecided = false): { node: ScriptedNode; proposal: RegisterItems['accept'] } {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { exploreMachines } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { registers } from '../../../stress/models/registers.js';
+import { exploreMachines } from '../../../../src/entries/testing.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { registers } from '../../../stress/models/registers.ts';
 
 describe('two proposers of one register', () => {
   it.each([

@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { RegisterNode } from '../../../../src/entries/paxos.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { createTransport } from '../../../../src/entries/transport/custom.js';
-import { changes } from './node-cluster.js';
-import { ballot, ScriptedNode } from './script.js';
+import { RegisterNode } from '../../../../src/entries/paxos.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { createTransport } from '../../../../src/entries/transport/custom.ts';
+import { changes } from './node-cluster.ts';
+import { ballot, ScriptedNode } from './script.ts';
 
 const FSYNC_MS = 10;
 const RUN_MS = 4000;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { newCluster } from './node-cluster.js';
+import { newCluster } from './node-cluster.ts';
 
 const once = { once: { client: 'ann', sequence: 1 } };
 

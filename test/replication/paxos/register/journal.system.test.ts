@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { Journal } from '../../../../src/entries/core.js';
-import { RegisterNode } from '../../../../src/entries/paxos.js';
-import { initialRegisterState, replayRegister, type RegisterRecord } from '../../../../src/entries/paxos/core.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { encodeCheckpoint, recoverRegisters } from '../../../../src/replication/paxos/register/journal.js';
-import { recordsOf } from '../../../../src/replication/paxos/register/state.js';
-import { openForTest, temporaryDirectory } from '../../../io/storage/temporary-journal.js';
-import { changes, newCluster } from './node-cluster.js';
-import { ballot } from './script.js';
+import type { Journal } from '../../../../src/entries/core.ts';
+import { RegisterNode } from '../../../../src/entries/paxos.ts';
+import { initialRegisterState, replayRegister, type RegisterRecord } from '../../../../src/entries/paxos/core.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { encodeCheckpoint, recoverRegisters } from '../../../../src/replication/paxos/register/journal.ts';
+import { recordsOf } from '../../../../src/replication/paxos/register/state.ts';
+import { openForTest, temporaryDirectory } from '../../../io/storage/temporary-journal.ts';
+import { changes, newCluster } from './node-cluster.ts';
+import { ballot } from './script.ts';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `k${i}`);
 

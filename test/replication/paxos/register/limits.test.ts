@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { messagePackCodec } from '../../../../src/base/codec/messagepack.js';
-import { callError } from '../../../../src/replication/paxos/register/errors.js';
-import { resolveRegisterOptions } from '../../../../src/replication/paxos/register/options.js';
-import { ballot, changes, ScriptedNode } from './script.js';
+import { messagePackCodec } from '../../../../src/base/codec/messagepack.ts';
+import { callError } from '../../../../src/replication/paxos/register/errors.ts';
+import { resolveRegisterOptions } from '../../../../src/replication/paxos/register/options.ts';
+import { ballot, changes, ScriptedNode } from './script.ts';
 
 it("a register change fails with `too-large` if its value exceeds any member's message limit", () => {
   const node = new ScriptedNode();

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../../support/mutants.js';
+import type { Mutant } from '../../../support/mutants.ts';
 
 const suite = (name: string): string => `test/replication/paxos/register/${name}.test.ts`;
 const file = (name: string): string => `replication/paxos/register/${name}.ts`;

@@ -1,11 +1,11 @@
 import { onTestFinished } from 'vitest';
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import type { Journal, NodeId, Transport } from '../../../../src/entries/core.js';
-import { RegisterNode, type RegisterNodeOptions } from '../../../../src/entries/paxos.js';
-import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { CountingClock } from '../../../io/driver/counting-clock.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import type { Journal, NodeId, Transport } from '../../../../src/entries/core.ts';
+import { RegisterNode, type RegisterNodeOptions } from '../../../../src/entries/paxos.ts';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { CountingClock } from '../../../io/driver/counting-clock.ts';
 
 /** The change functions used by the tests. */
 export const changes = {

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ChangeRejectedError, RegisterNode } from '../../../../src/entries/paxos.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { changes, newCluster } from './node-cluster.js';
+import { ChangeRejectedError, RegisterNode } from '../../../../src/entries/paxos.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { changes, newCluster } from './node-cluster.ts';
 
 describe('registers on three nodes', () => {
   it('any node can change, read and delete a register', async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { parseRegisterMessage } from '../../../../src/entries/paxos.js';
-import { resolveRegisterOptions } from '../../../../src/replication/paxos/register/options.js';
-import { sizeOf } from '../../../../src/base/codec/plain-size.js';
-import { newCluster } from './node-cluster.js';
+import { parseRegisterMessage } from '../../../../src/entries/paxos.ts';
+import { resolveRegisterOptions } from '../../../../src/replication/paxos/register/options.ts';
+import { sizeOf } from '../../../../src/base/codec/plain-size.ts';
+import { newCluster } from './node-cluster.ts';
 
 const nested = (depth: number): unknown => (depth === 0 ? 1 : [nested(depth - 1)]);
 

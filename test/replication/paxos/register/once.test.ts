@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { RegisterItems } from '../../../../src/entries/paxos/core.js';
-import { compareBallots } from '../../../../src/replication/paxos/ballot.js';
-import { ballot, ScriptedNode } from './script.js';
-import { ClientTable } from '../../../../src/replication/paxos/register/once.js';
-import { resolveRegisterOptions } from '../../../../src/replication/paxos/register/options.js';
+import type { RegisterItems } from '../../../../src/entries/paxos/core.ts';
+import { compareBallots } from '../../../../src/replication/paxos/ballot.ts';
+import { ballot, ScriptedNode } from './script.ts';
+import { ClientTable } from '../../../../src/replication/paxos/register/once.ts';
+import { resolveRegisterOptions } from '../../../../src/replication/paxos/register/options.ts';
 
 /** Proposes adding 1 to an empty register. One acceptor refuses, so the outcome is unknown. */
 function refusedProposal(): { node: ScriptedNode; id: number; round: number } {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseRecord, parseRegisterMessage } from '../../../../src/replication/paxos/register/parse.js';
-import { ballot } from './script.js';
+import { parseRecord, parseRegisterMessage } from '../../../../src/replication/paxos/register/parse.ts';
+import { ballot } from './script.ts';
 
 const appliedBy = (length: number) => Object.fromEntries(Array.from({ length }, (_, at) => [`m${at}`, at]));
 const page = (fields: object) => ({

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ballot, ScriptedNode } from './script.js';
+import { ballot, ScriptedNode } from './script.ts';
 
 /** A node that has made a change, so that it counts as a proposer of the register. */
 function proposer(): ScriptedNode {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { choose, DisjointQuorumsError, flexible } from '../../../../src/entries/quorum.js';
-import { ballot, changes, ScriptedNode } from './script.js';
+import { choose, DisjointQuorumsError, flexible } from '../../../../src/entries/quorum.ts';
+import { ballot, changes, ScriptedNode } from './script.ts';
 
 const must = 'set must return the next value as plain data, or null to delete the register';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { RegisterItems } from '../../../../src/entries/paxos/core.js';
-import { choose } from '../../../../src/entries/quorum.js';
-import { ballot, ScriptedNode } from './script.js';
+import type { RegisterItems } from '../../../../src/entries/paxos/core.ts';
+import { choose } from '../../../../src/entries/quorum.ts';
+import { ballot, ScriptedNode } from './script.ts';
 
 const NOTHING = { accepted: null, value: null, applied: {} };
 const SEVEN = { accepted: ballot(1, 'b'), value: 7, applied: { b: 1 } };

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { NodeId, Outgoing } from '../../../../src/entries/core.js';
-import type { RegisterMessage, RegisterRecord } from '../../../../src/entries/paxos/core.js';
-import { KeyOrder } from '../../../../src/replication/paxos/register/key-order.js';
-import { ballot, ScriptedNode } from './script.js';
+import type { NodeId, Outgoing } from '../../../../src/entries/core.ts';
+import type { RegisterMessage, RegisterRecord } from '../../../../src/entries/paxos/core.ts';
+import { KeyOrder } from '../../../../src/replication/paxos/register/key-order.ts';
+import { ballot, ScriptedNode } from './script.ts';
 
 type Recover = RegisterMessage & { type: 'recover' };
 type Registers = RegisterMessage & { type: 'registers' };

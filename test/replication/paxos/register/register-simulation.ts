@@ -1,4 +1,4 @@
-import { nextRandom, seedRandom, type NodeId } from '../../../../src/entries/core.js';
+import { nextRandom, seedRandom, type NodeId } from '../../../../src/entries/core.ts';
 import {
   initialRegisterState,
   recordsOf,
@@ -10,8 +10,8 @@ import {
   type RegisterOutput,
   type RegisterRecord,
   type RegisterState,
-} from '../../../../src/entries/paxos/core.js';
-import { choose, flexible, type FlexibleSystem } from '../../../../src/entries/quorum.js';
+} from '../../../../src/entries/paxos/core.ts';
+import { choose, flexible, type FlexibleSystem } from '../../../../src/entries/quorum.ts';
 import {
   checkLinearizability,
   HistoryRecorder,
@@ -21,9 +21,9 @@ import {
   type History,
   type SimulatedHost,
   type SimulatedProtocol,
-} from '../../../../src/entries/testing.js';
-import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
-import { textChanges, textModel, withInferredResults, type TextInput, type TextOutput } from './text-model.js';
+} from '../../../../src/entries/testing.ts';
+import type { RunResult, SeededRun } from '../../../support/commands/simulations.ts';
+import { textChanges, textModel, withInferredResults, type TextInput, type TextOutput } from './text-model.ts';
 
 /** Identifies an incarnation of a node, so that replies to calls on earlier incarnations are dropped. */
 type Incarnation = Record<never, never>;

@@ -1,4 +1,4 @@
-import { NOTHING, type Decision, type Input, type NodeId, type Outgoing } from '../../../../src/entries/core.js';
+import { NOTHING, type Decision, type Input, type NodeId, type Outgoing } from '../../../../src/entries/core.ts';
 import {
   initialRegisterState,
   RegisterMachine,
@@ -12,7 +12,7 @@ import {
   type RegisterOptions,
   type RegisterOutput,
   type RegisterRecord,
-} from '../../../../src/entries/paxos/core.js';
+} from '../../../../src/entries/paxos/core.ts';
 
 /** The change functions used by the tests. */
 export const changes = {

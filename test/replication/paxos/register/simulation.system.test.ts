@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { seedsFor } from '../../../support/budget.js';
-import { hasDefaultSeeds } from '../../seeds.js';
-import { simulateRegisters, type RegisterRun } from './register-simulation.js';
+import { seedsFor } from '../../../support/budget.ts';
+import { hasDefaultSeeds } from '../../seeds.ts';
+import { simulateRegisters, type RegisterRun } from './register-simulation.ts';
 
 // Skips the first two seeds, which `npm test` covers.
 const seeds = seedsFor(12, 60).slice(2);

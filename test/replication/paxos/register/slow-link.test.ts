@@ -2,7 +2,7 @@ import { RegisterNode } from 'quorate/paxos';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { VirtualClock } from 'quorate/testing';
 import { expect, it } from 'vitest';
-import { StressNetwork } from '../../../stress/network.js';
+import { StressNetwork } from '../../../stress/network.ts';
 
 it('a node recovers at about the speed of its link if a page takes longer than repeatMs', async () => {
   const clock = new VirtualClock();

@@ -1,4 +1,4 @@
-import type { History, SequentialModel } from '../../../../src/entries/testing.js';
+import type { History, SequentialModel } from '../../../../src/entries/testing.ts';
 
 /** A client operation on a string register. */
 export type TextInput =

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RegisterNode } from '../../../../src/entries/paxos.js';
-import { newCluster, type changes } from './node-cluster.js';
+import type { RegisterNode } from '../../../../src/entries/paxos.ts';
+import { newCluster, type changes } from './node-cluster.ts';
 
 /** Starts a cluster in which only `b` and `c` limit messages to 50,000 bytes. */
 async function startUnequal(): Promise<{ cluster: ReturnType<typeof newCluster>; a: RegisterNode<typeof changes> }> {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { sizeOf } from '../../../../src/base/codec/plain-size.js';
-import { deepCopy } from '../../../../src/replication/paxos/register/value.js';
+import { sizeOf } from '../../../../src/base/codec/plain-size.ts';
+import { deepCopy } from '../../../../src/replication/paxos/register/value.ts';
 
 const nested = (depth: number): unknown => (depth === 0 ? true : [nested(depth - 1)]);
 

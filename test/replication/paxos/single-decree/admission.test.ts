@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { PaxosRecord } from '../../../../src/entries/paxos/core.js';
-import { ballot, ScriptedNode, value } from './script.js';
+import type { PaxosRecord } from '../../../../src/entries/paxos/core.ts';
+import { ballot, ScriptedNode, value } from './script.ts';
 
 const NEW_IDENTITY: PaxosRecord = { type: 'identity', identity: 'new', admitted: false };
 

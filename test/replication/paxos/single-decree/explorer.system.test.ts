@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { exploreMachines } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { paxosMachines, type PaxosModelOptions } from '../../../stress/models/paxos-machines.js';
+import { exploreMachines } from '../../../../src/entries/testing.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { paxosMachines, type PaxosModelOptions } from '../../../stress/models/paxos-machines.ts';
 
 it.each<[string, PaxosModelOptions]>([
   ['three ballots', { ballots: 3 }],

@@ -1,19 +1,19 @@
 import { expect, it, vi } from 'vitest';
-import { ClosedError } from '../../../../src/base/core/errors.js';
-import { deferred } from '../../../../src/base/waiting/timeout.js';
-import { MemberListCheck } from '../../../../src/io/driver/member-list-check.js';
-import { replayGroup } from '../../../../src/io/driver/replay-group.js';
-import { MemoryJournal } from '../../../../src/io/storage/memory.js';
-import { MemoryNetwork } from '../../../../src/io/transport/memory.js';
-import { compactDecision } from '../../../../src/replication/paxos/single-decree/journal.js';
-import { PaxosNode, type PaxosNodeOptions } from '../../../../src/replication/paxos/single-decree/node.js';
-import { decodeRecord } from '../../../../src/replication/paxos/single-decree/record-codec.js';
+import { ClosedError } from '../../../../src/base/core/errors.ts';
+import { deferred } from '../../../../src/base/waiting/timeout.ts';
+import { MemberListCheck } from '../../../../src/io/driver/member-list-check.ts';
+import { replayGroup } from '../../../../src/io/driver/replay-group.ts';
+import { MemoryJournal } from '../../../../src/io/storage/memory.ts';
+import { MemoryNetwork } from '../../../../src/io/transport/memory.ts';
+import { compactDecision } from '../../../../src/replication/paxos/single-decree/journal.ts';
+import { PaxosNode, type PaxosNodeOptions } from '../../../../src/replication/paxos/single-decree/node.ts';
+import { decodeRecord } from '../../../../src/replication/paxos/single-decree/record-codec.ts';
 import {
   initialPaxosState,
   replayPaxos,
   type PaxosState,
-} from '../../../../src/replication/paxos/single-decree/state.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+} from '../../../../src/replication/paxos/single-decree/state.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
 const [X, Y] = [Uint8Array.of(1), Uint8Array.of(2)];
 

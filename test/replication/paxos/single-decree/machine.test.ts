@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { choose, DisjointQuorumsError } from '../../../../src/entries/quorum.js';
-import { ballot, ADMITTED_IDENTITY, ScriptedNode, value } from './script.js';
+import { choose, DisjointQuorumsError } from '../../../../src/entries/quorum.ts';
+import { ballot, ADMITTED_IDENTITY, ScriptedNode, value } from './script.ts';
 
 describe('a proposer', () => {
   it('broadcasts `prepare` only once its own promise is durable', () => {

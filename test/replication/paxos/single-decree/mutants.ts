@@ -1,4 +1,4 @@
-import type { Mutant } from '../../../support/mutants.js';
+import type { Mutant } from '../../../support/mutants.ts';
 
 const machine = 'test/replication/paxos/single-decree/machine.test.ts';
 const roles = 'test/replication/paxos/single-decree/roles.test.ts';

@@ -1,16 +1,16 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import type { Journal, NodeId, Transport } from '../../../../src/entries/core.js';
-import { PaxosNode, type PaxosNodeOptions } from '../../../../src/entries/paxos.js';
-import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { CountingClock } from '../../../io/driver/counting-clock.js';
-import { openForTest, temporaryDirectory } from '../../../io/storage/temporary-journal.js';
-import { memoryNodeOptions } from '../../log/house-scenes.js';
-import { WatchedJournal } from '../../raft/node-cluster.js';
-import { value } from './script.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import type { Journal, NodeId, Transport } from '../../../../src/entries/core.ts';
+import { PaxosNode, type PaxosNodeOptions } from '../../../../src/entries/paxos.ts';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { CountingClock } from '../../../io/driver/counting-clock.ts';
+import { openForTest, temporaryDirectory } from '../../../io/storage/temporary-journal.ts';
+import { memoryNodeOptions } from '../../log/house-scenes.ts';
+import { WatchedJournal } from '../../raft/node-cluster.ts';
+import { value } from './script.ts';
 
 const MEMBERS = { a: null, b: null, c: null };
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { majority } from '../../../../src/entries/quorum.js';
-import { accept, promise, type Acceptor } from '../../../../src/replication/paxos/single-decree/acceptor.js';
-import { isChosen, recordAccepted, type Acceptances } from '../../../../src/replication/paxos/single-decree/learner.js';
-import { valueToKeep } from '../../../../src/replication/paxos/single-decree/proposer.js';
-import { ballot, value } from './script.js';
+import { majority } from '../../../../src/entries/quorum.ts';
+import { accept, promise, type Acceptor } from '../../../../src/replication/paxos/single-decree/acceptor.ts';
+import { isChosen, recordAccepted, type Acceptances } from '../../../../src/replication/paxos/single-decree/learner.ts';
+import { valueToKeep } from '../../../../src/replication/paxos/single-decree/proposer.ts';
+import { ballot, value } from './script.ts';
 
 const [first, second, third] = [ballot(1, 'a'), ballot(1, 'b'), ballot(2, 'a')];
 const fresh: Acceptor = { promised: null, accepted: null };

@@ -1,4 +1,4 @@
-import { NOTHING, type Decision, type Input, type NodeId, type Outgoing } from '../../../../src/entries/core.js';
+import { NOTHING, type Decision, type Input, type NodeId, type Outgoing } from '../../../../src/entries/core.ts';
 import {
   createPaxos,
   initialPaxosState,
@@ -11,7 +11,7 @@ import {
   type PaxosOutput,
   type PaxosRecord,
   type PaxosState,
-} from '../../../../src/entries/paxos/core.js';
+} from '../../../../src/entries/paxos/core.ts';
 
 /** Shorthand for a ballot. */
 export function ballot(round: number, proposer: NodeId): Ballot {

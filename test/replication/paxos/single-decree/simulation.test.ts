@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seedsFor } from '../../../support/budget.js';
-import { simulateFastPaxos, simulatePaxos } from './simulation.js';
+import { seedsFor } from '../../../support/budget.ts';
+import { simulateFastPaxos, simulatePaxos } from './simulation.ts';
 
 const SEEDS = seedsFor(4, 200);
 

@@ -1,4 +1,4 @@
-import { seededRandom, type NodeId } from '../../../../src/entries/core.js';
+import { seededRandom, type NodeId } from '../../../../src/entries/core.ts';
 import {
   createFastPaxos,
   createPaxos,
@@ -12,8 +12,8 @@ import {
   type PaxosOutput,
   type PaxosRecord,
   type PaxosState,
-} from '../../../../src/entries/paxos/core.js';
-import { choose } from '../../../../src/entries/quorum.js';
+} from '../../../../src/entries/paxos/core.ts';
+import { choose } from '../../../../src/entries/quorum.ts';
 import {
   InvariantViolation,
   simulate,
@@ -22,8 +22,8 @@ import {
   type Scenario,
   type SimulatedDisk,
   type SimulatedHost,
-} from '../../../../src/entries/testing.js';
-import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
+} from '../../../../src/entries/testing.ts';
+import type { RunResult, SeededRun } from '../../../support/commands/simulations.ts';
 
 type Random = () => number;
 type Host = SimulatedHost<PaxosCommand, PaxosRecord, PaxosState, null, null>;

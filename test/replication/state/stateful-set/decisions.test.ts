@@ -7,11 +7,11 @@ import {
   type Follower,
   type PeerPod,
   type PodView,
-} from '../../../../src/replication/state/stateful-set/decisions.js';
-import { parsePodMessage } from '../../../../src/replication/state/stateful-set/messages.js';
-import { hasRole, podProblems } from '../../../../src/replication/state/stateful-set/problems.js';
-import { ordinalOf } from '../../../../src/replication/state/stateful-set/set.js';
-import { reconcileVolume, type InitialVolumes } from '../../../../src/replication/state/stateful-set/volume.js';
+} from '../../../../src/replication/state/stateful-set/decisions.ts';
+import { parsePodMessage } from '../../../../src/replication/state/stateful-set/messages.ts';
+import { hasRole, podProblems } from '../../../../src/replication/state/stateful-set/problems.ts';
+import { ordinalOf } from '../../../../src/replication/state/stateful-set/set.ts';
+import { reconcileVolume, type InitialVolumes } from '../../../../src/replication/state/stateful-set/volume.ts';
 
 const set = { name: 'app', domain: 'app.shop.svc', port: 4100, initialMemberCount: 3, removeAfterMs: 5000 };
 const INITIAL_VOLUMES = ['v0', 'v1', 'v2'];

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { GatedTransport } from '../../../../src/replication/state/stateful-set/gated-transport.js';
+import { GatedTransport } from '../../../../src/replication/state/stateful-set/gated-transport.ts';
 
 function gated() {
   const calls: string[] = [];

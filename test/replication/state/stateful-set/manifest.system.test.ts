@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startKubernetes, type KubernetesServer } from '../../../support/servers/kubernetes.js';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startKubernetes, type KubernetesServer } from '../../../support/servers/kubernetes.ts';
 
 interface KubernetesObject {
   readonly apiVersion: string;

@@ -2,15 +2,15 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openStore } from '../../../../src/entries/coordination/node.js';
-import { inspect } from '../../../../src/entries/inspect.js';
-import { openJobs } from '../../../../src/entries/jobs/node.js';
-import { MultiPaxosNode } from '../../../../src/entries/paxos.js';
-import { defineState, map } from '../../../../src/entries/state.js';
-import { openMember, openMemberOn } from '../../../../src/entries/state/node.js';
-import { openStreams } from '../../../../src/entries/stream/node.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
-import { DOMAIN, resolvePodsBy } from './fake-dns.js';
+import { openStore } from '../../../../src/entries/coordination/node.ts';
+import { inspect } from '../../../../src/entries/inspect.ts';
+import { openJobs } from '../../../../src/entries/jobs/node.ts';
+import { MultiPaxosNode } from '../../../../src/entries/paxos.ts';
+import { defineState, map } from '../../../../src/entries/state.ts';
+import { openMember, openMemberOn } from '../../../../src/entries/state/node.ts';
+import { openStreams } from '../../../../src/entries/stream/node.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { DOMAIN, resolvePodsBy } from './fake-dns.ts';
 
 const state = defineState(
   { values: map<string, number>() },

@@ -6,10 +6,10 @@ import {
   checkStatefulSetConflicts,
   findPod,
   type StatefulSetOptions,
-} from '../../../../src/replication/state/node/stateful-set.js';
-import { volumeFile } from '../../../../src/replication/state/node/volume-file.js';
-import { parseStatefulSet } from '../../../../src/tools/cli/store/stateful-set.js';
-import { catchWarnings } from '../../../support/warnings.js';
+} from '../../../../src/replication/state/node/stateful-set.ts';
+import { volumeFile } from '../../../../src/replication/state/node/volume-file.ts';
+import { parseStatefulSet } from '../../../../src/tools/cli/store/stateful-set.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-pod-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { openPod } from '../../../../src/replication/state/stateful-set/pod.js';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { openPod } from '../../../../src/replication/state/stateful-set/pod.ts';
 
 const set = { name: 'app', domain: 'app.test', port: 4100, initialMemberCount: 3, removeAfterMs: 5000 };
 const volumeId = (digit: number): string => String(digit).repeat(16);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { seedNewCluster } from '../../../../src/entries/raft.js';
-import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
-import { ZabNode } from '../../../../src/entries/zab.js';
+import { seedNewCluster } from '../../../../src/entries/raft.ts';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.ts';
+import { ZabNode } from '../../../../src/entries/zab.ts';
 import {
   Controller,
   ELECTION_MS,
@@ -10,7 +10,7 @@ import {
   LONG_WAIT_MS,
   ordinalOfLeader,
   startPods,
-} from './controller.js';
+} from './controller.ts';
 
 describe('a new StatefulSet', () => {
   it('bootstraps only once all initial pods run, and reports the missing pod', async () => {

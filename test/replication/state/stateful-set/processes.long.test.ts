@@ -4,12 +4,12 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.js';
-import { connectStore, type ConnectedStore } from '../../../../src/entries/coordination/node.js';
-import { systemClock } from '../../../../src/entries/core.js';
-import { bundledForTests } from '../../../e2e/process/bundle.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
-import { DOMAIN, resolvePodsBy } from './fake-dns.js';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import { connectStore, type ConnectedStore } from '../../../../src/entries/coordination/node.ts';
+import { systemClock } from '../../../../src/entries/core.ts';
+import { bundledForTests } from '../../../e2e/process/bundle.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { DOMAIN, resolvePodsBy } from './fake-dns.ts';
 
 const program = bundledForTests(['test/replication/state/stateful-set/pod-program.ts']);
 const POLL_OPTIONS = { timeout: 90_000, interval: 100 };

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../../src/base/core/random.js';
-import { budget, FIRST_SEED, isThorough } from '../../../support/budget.js';
-import { Controller, ELECTION_MS, MAX_PODS } from './controller.js';
+import { seededRandom } from '../../../../src/base/core/random.ts';
+import { budget, FIRST_SEED, isThorough } from '../../../support/budget.ts';
+import { Controller, ELECTION_MS, MAX_PODS } from './controller.ts';
 
 const INITIAL_PODS = 3;
 const SEEDS = Number(process.env['SEEDS'] ?? budget(1, 10));

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { applyMembershipStep, isExpectedError } from '../../../../src/replication/state/stateful-set/steps.js';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { applyMembershipStep, isExpectedError } from '../../../../src/replication/state/stateful-set/steps.ts';
 
 const member = { id: 'db-1', address: 'db-1.db:7' };
 

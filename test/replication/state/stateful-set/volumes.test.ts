@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryStore } from '../../../../src/entries/storage/memory.js';
-import { Controller, ELECTION_MS, INITIAL_MEMBERS, makeLeader, LONG_WAIT_MS, startPods } from './controller.js';
+import { MemoryStore } from '../../../../src/entries/storage/memory.ts';
+import { Controller, ELECTION_MS, INITIAL_MEMBERS, makeLeader, LONG_WAIT_MS, startPods } from './controller.ts';
 
 describe('a lost volume', () => {
   it('cannot help a lagging member win an election', async () => {

@@ -1,12 +1,12 @@
 import { expect, it, vi } from 'vitest';
-import { capacityMetrics, Metrics } from '../../../../src/entries/metrics.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { CapacityMonitor } from '../../../../src/replication/state/capacity.js';
-import type { AppMember } from '../../../../src/services/app/embedded/member.js';
-import { buildClusterView } from '../../../../src/tools/inspect/cluster.js';
-import { readLogStatus } from '../../../../src/tools/inspect/log-status.js';
-import { toJson } from '../../../../src/tools/inspect/to-json.js';
-import { inCluster } from './cluster.js';
+import { capacityMetrics, Metrics } from '../../../../src/entries/metrics.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { CapacityMonitor } from '../../../../src/replication/state/capacity.ts';
+import type { AppMember } from '../../../../src/services/app/embedded/member.ts';
+import { buildClusterView } from '../../../../src/tools/inspect/cluster.ts';
+import { readLogStatus } from '../../../../src/tools/inspect/log-status.ts';
+import { toJson } from '../../../../src/tools/inspect/to-json.ts';
+import { inCluster } from './cluster.ts';
 
 const input = 'x'.repeat(400);
 const writes: Record<string, (app: AppMember, id: string) => Promise<unknown>> = {

@@ -1,17 +1,17 @@
 import { onTestFinished } from 'vitest';
-import type { AnyState } from '../../../../src/entries/state.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import { memorySegmentFiles } from '../../../../src/entries/stream/embedded.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { openAppClient, type AppClient } from '../../../../src/services/app/embedded/client.js';
+import type { AnyState } from '../../../../src/entries/state.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
+import { memorySegmentFiles } from '../../../../src/entries/stream/embedded.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { openAppClient, type AppClient } from '../../../../src/services/app/embedded/client.ts';
 import {
   openAppReplica,
   type AppMember,
   type AppReplicaOptions,
-} from '../../../../src/services/app/embedded/member.js';
-import type { EmbeddedParts } from '../../../../src/services/app/embedded/parts.js';
-import { drive } from '../../jobs/drive.js';
+} from '../../../../src/services/app/embedded/member.ts';
+import type { EmbeddedParts } from '../../../../src/services/app/embedded/parts.ts';
+import { drive } from '../../jobs/drive.ts';
 
 /** An in-memory cluster of app members. Call its methods inside {@link inCluster}. */
 class Cluster {

@@ -1,14 +1,14 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import type { Clock } from '../../../../src/entries/core.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import { memorySegmentFiles } from '../../../../src/entries/stream/embedded.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { openCoordinator, saga } from '../../../../src/entries/transaction.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { openAppReplica } from '../../../../src/services/app/embedded/member.js';
-import { drive } from '../../jobs/drive.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import type { Clock } from '../../../../src/entries/core.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
+import { memorySegmentFiles } from '../../../../src/entries/stream/embedded.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { openCoordinator, saga } from '../../../../src/entries/transaction.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { openAppReplica } from '../../../../src/services/app/embedded/member.ts';
+import { drive } from '../../jobs/drive.ts';
 
 /**
  * Opens a single member. Batching uses real event loop turns, but the clock is frozen so that no timer adds a write.

@@ -3,15 +3,15 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { openStore } from '../../../../src/entries/coordination/node.js';
-import { openJobs } from '../../../../src/entries/jobs/node.js';
-import { defineState, map } from '../../../../src/entries/state.js';
-import { openMember } from '../../../../src/entries/state/node.js';
-import { openStreams } from '../../../../src/entries/stream/node.js';
-import { connectAppMembers, openAppMember } from '../../../../src/services/app/node/member.js';
-import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
-import { countAll, writeToAll } from './cluster.js';
+import { openStore } from '../../../../src/entries/coordination/node.ts';
+import { openJobs } from '../../../../src/entries/jobs/node.ts';
+import { defineState, map } from '../../../../src/entries/state.ts';
+import { openMember } from '../../../../src/entries/state/node.ts';
+import { openStreams } from '../../../../src/entries/stream/node.ts';
+import { connectAppMembers, openAppMember } from '../../../../src/services/app/node/member.ts';
+import { runJournalCommand } from '../../../../src/tools/cli/journal.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { countAll, writeToAll } from './cluster.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-app-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -1,16 +1,16 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import type { QuorateError } from '../../../../src/entries/core.js';
-import { counter, defineState, map } from '../../../../src/entries/state.js';
-import { openCoordinator, saga } from '../../../../src/entries/transaction.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { GatedTransport } from '../../../../src/replication/state/stateful-set/gated-transport.js';
-import { Store } from '../../../../src/replication/state/store.js';
-import '../../../../src/services/app/embedded/add-job-type.js';
-import { openAppClient } from '../../../../src/services/app/embedded/client.js';
-import { splitMaxBytes } from '../../../../src/services/app/embedded/state.js';
-import { storeState } from '../../../../src/services/coordination/embedded/state.js';
-import { countAll, inCluster, writeToAll } from './cluster.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import type { QuorateError } from '../../../../src/entries/core.ts';
+import { counter, defineState, map } from '../../../../src/entries/state.ts';
+import { openCoordinator, saga } from '../../../../src/entries/transaction.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { GatedTransport } from '../../../../src/replication/state/stateful-set/gated-transport.ts';
+import { Store } from '../../../../src/replication/state/store.ts';
+import '../../../../src/services/app/embedded/add-job-type.ts';
+import { openAppClient } from '../../../../src/services/app/embedded/client.ts';
+import { splitMaxBytes } from '../../../../src/services/app/embedded/state.ts';
+import { storeState } from '../../../../src/services/coordination/embedded/state.ts';
+import { countAll, inCluster, writeToAll } from './cluster.ts';
 
 /** Deliberately uses names that the jobs and sagas states also use. */
 const shop = defineState(

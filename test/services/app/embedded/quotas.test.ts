@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { unwrapResult } from '../../../../src/replication/state/call-result.js';
-import type { Usage } from '../../../../src/replication/state/capacity.js';
-import type { AnyState } from '../../../../src/replication/state/define.js';
-import { limitsState } from '../../../../src/services/app/embedded/limits.js';
-import { sagasState } from '../../../../src/services/app/embedded/sagas.js';
-import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
-import { EVENT } from '../../../../src/services/transaction/records.js';
-import { transactionState } from '../../../../src/services/transaction/store/state.js';
-import type { TransactionHistory } from '../../../../src/services/transaction/store/store.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { unwrapResult } from '../../../../src/replication/state/call-result.ts';
+import type { Usage } from '../../../../src/replication/state/capacity.ts';
+import type { AnyState } from '../../../../src/replication/state/define.ts';
+import { limitsState } from '../../../../src/services/app/embedded/limits.ts';
+import { sagasState } from '../../../../src/services/app/embedded/sagas.ts';
+import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.ts';
+import { EVENT } from '../../../../src/services/transaction/records.ts';
+import { transactionState } from '../../../../src/services/transaction/store/state.ts';
+import type { TransactionHistory } from '../../../../src/services/transaction/store/store.ts';
 
 const FULL = expect.objectContaining({ code: 'store-full' }) as Error;
 

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { FinalError, openCoordinator, saga, type TransactionStore } from '../../../../src/entries/transaction.js';
-import { capacityOf } from '../../../../src/replication/state/capacity.js';
-import { readDecision } from '../../../../src/services/transaction/decision.js';
-import { inCluster } from './cluster.js';
+import { FinalError, openCoordinator, saga, type TransactionStore } from '../../../../src/entries/transaction.ts';
+import { capacityOf } from '../../../../src/replication/state/capacity.ts';
+import { readDecision } from '../../../../src/services/transaction/decision.ts';
+import { inCluster } from './cluster.ts';
 
 const options = { maxBytes: 64_000, log() {} };
 const create = (store: TransactionStore, name: string, id: string) =>

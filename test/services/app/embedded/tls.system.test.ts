@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { openApp } from '../../../../src/entries/app.js';
-import { authority } from '../../../io/transport/tls-setup.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
+import { openApp } from '../../../../src/entries/app.ts';
+import { authority } from '../../../io/transport/tls-setup.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-app-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { unwrapResult } from '../../../../src/replication/state/call-result.js';
-import type { AnyState } from '../../../../src/replication/state/define.js';
-import { sagasState } from '../../../../src/services/app/embedded/sagas.js';
-import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
-import type { WritableState } from '../../../../src/services/jobs/embedded/rows.js';
-import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
-import { transactionState } from '../../../../src/services/transaction/store/state.js';
-import { claimOf, newJob } from '../../jobs/embedded/job-builders.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { unwrapResult } from '../../../../src/replication/state/call-result.ts';
+import type { AnyState } from '../../../../src/replication/state/define.ts';
+import { sagasState } from '../../../../src/services/app/embedded/sagas.ts';
+import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.ts';
+import type { WritableState } from '../../../../src/services/jobs/embedded/rows.ts';
+import { jobsState } from '../../../../src/services/jobs/embedded/state.ts';
+import { transactionState } from '../../../../src/services/transaction/store/state.ts';
+import { claimOf, newJob } from '../../jobs/embedded/job-builders.ts';
 
 /** Opens a state with extra commands that write the way a version 0.3 leader does. */
 function open(state: AnyState, old: object) {

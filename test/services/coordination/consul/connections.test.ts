@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
-import { QuorateError, TimeoutError } from '../../../../src/entries/core.js';
-import { RequestLimiter, MAX_QUEUED } from '../../../../src/services/coordination/consul/request-limiter.js';
-import { MAX_BLOCKING } from '../../../../src/services/coordination/consul/waits.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.ts';
+import { QuorateError, TimeoutError } from '../../../../src/entries/core.ts';
+import { RequestLimiter, MAX_QUEUED } from '../../../../src/services/coordination/consul/request-limiter.ts';
+import { MAX_BLOCKING } from '../../../../src/services/coordination/consul/waits.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 const never = (): Promise<never> => new Promise(() => {});
 

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { connectConsul, type ConsulOptions, type Fetch } from '../../../../src/entries/coordination/consul.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { KeyCodec } from '../../../../src/services/coordination/consul/keys.js';
-import { countKeys } from '../../../../src/services/coordination/create-store.js';
+import { connectConsul, type ConsulOptions, type Fetch } from '../../../../src/entries/coordination/consul.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { KeyCodec } from '../../../../src/services/coordination/consul/keys.ts';
+import { countKeys } from '../../../../src/services/coordination/create-store.ts';
 
 /** Opens a store on a mock that responds to every transaction with `answer`. */
 async function open(answer: object, options: ConsulOptions = {}) {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
-import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
-import { FakeConsul } from '../../../support/servers/fake-consul.js';
+import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.ts';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.ts';
+import { FakeConsul } from '../../../support/servers/fake-consul.ts';
 
 describe('the Consul store, on a fake server', () => {
   const consul = new FakeConsul();

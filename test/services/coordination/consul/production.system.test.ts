@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import { connectConsul, type ConsulOptions, type Fetch } from '../../../../src/entries/coordination/consul.js';
-import type { Clock } from '../../../../src/entries/core.js';
-import { type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.js';
-import { runCommand } from '../../../../src/tools/cli/run.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import { connectConsul, type ConsulOptions, type Fetch } from '../../../../src/entries/coordination/consul.ts';
+import type { Clock } from '../../../../src/entries/core.ts';
+import { type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.ts';
+import { runCommand } from '../../../../src/tools/cli/run.ts';
 import {
   ACL,
   ADMIN,
@@ -11,13 +11,13 @@ import {
   MIN_TTL_MS,
   startConsul,
   startConsulCluster,
-} from '../../../support/servers/consul.js';
-import type { Consul, ConsulCluster } from '../../../support/servers/consul.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { Authority } from '../../../io/transport/certificates.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { hasClusters, selectProductionCases } from '../production.js';
+} from '../../../support/servers/consul.ts';
+import type { Consul, ConsulCluster } from '../../../support/servers/consul.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { Authority } from '../../../io/transport/certificates.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { hasClusters, selectProductionCases } from '../production.ts';
 
 /** The least-privilege ACL policy from the guide. */
 const minimalPolicy = (prefix: string): string => `

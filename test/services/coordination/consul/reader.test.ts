@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../../src/base/core/errors.js';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { chooseKeys } from '../../../../src/services/coordination/consul/choose-keys.js';
-import { KeyCodec } from '../../../../src/services/coordination/consul/keys.js';
-import { ConsulReader } from '../../../../src/services/coordination/consul/reader.js';
-import { MAX_BLOCKING, ChangeWaiter } from '../../../../src/services/coordination/consul/waits.js';
+import { QuorateError } from '../../../../src/base/core/errors.ts';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { chooseKeys } from '../../../../src/services/coordination/consul/choose-keys.ts';
+import { KeyCodec } from '../../../../src/services/coordination/consul/keys.ts';
+import { ConsulReader } from '../../../../src/services/coordination/consul/reader.ts';
+import { MAX_BLOCKING, ChangeWaiter } from '../../../../src/services/coordination/consul/waits.ts';
 
 const { signal } = new AbortController();
 

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 /** Opens a store on an empty mock. The next session requests fail with `refusals`, in order. */
 async function open(...refusals: (readonly [status: number, text: string])[]) {

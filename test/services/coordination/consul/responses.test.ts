@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { connectConsul, type ConsulOptions } from '../../../../src/entries/coordination/consul.js';
+import { connectConsul, type ConsulOptions } from '../../../../src/entries/coordination/consul.ts';
 
 /** Returns the error from `connectConsul` when the server responds with `status` and `body`. */
 async function connectError(status: number, body: string, options: ConsulOptions = {}): Promise<unknown> {

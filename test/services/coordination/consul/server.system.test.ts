@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import { connectConsul } from '../../../../src/entries/coordination/consul.js';
-import type { Clock } from '../../../../src/entries/core.js';
-import { MIN_TTL_MS as minTtlMs, startConsul } from '../../../support/servers/consul.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { testFaults } from '../faults.js';
-import { allStoreCases } from '../store-cases.js';
+import { connectConsul } from '../../../../src/entries/coordination/consul.ts';
+import type { Clock } from '../../../../src/entries/core.ts';
+import { MIN_TTL_MS as minTtlMs, startConsul } from '../../../support/servers/consul.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { testFaults } from '../faults.ts';
+import { allStoreCases } from '../store-cases.ts';
 
 describe.runIf(isInstalled('consul'))('a store on Consul', () => {
   let server: Awaited<ReturnType<typeof startConsul>>;

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../../src/base/core/errors.js';
-import { ClientUrls } from '../../../../src/services/coordination/embedded/client-urls.js';
+import { QuorateError } from '../../../../src/base/core/errors.ts';
+import { ClientUrls } from '../../../../src/services/coordination/embedded/client-urls.ts';
 
 const TIMEOUT_ERROR = new QuorateError('timeout', '');
 const OLD_RELEASE_ERROR = new QuorateError('malformed', '');

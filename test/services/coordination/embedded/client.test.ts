@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.js';
-import { accessOf, storeStatus } from '../../../../src/services/coordination/embedded/access.js';
-import { toStoreClient } from '../../../../src/services/coordination/embedded/client.js';
-import { EmbeddedEngine } from '../../../../src/services/coordination/embedded/engine.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.ts';
+import { accessOf, storeStatus } from '../../../../src/services/coordination/embedded/access.ts';
+import { toStoreClient } from '../../../../src/services/coordination/embedded/client.ts';
+import { EmbeddedEngine } from '../../../../src/services/coordination/embedded/engine.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 const { signal } = new AbortController();
 

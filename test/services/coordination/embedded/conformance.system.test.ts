@@ -1,8 +1,8 @@
 import { describe } from 'vitest';
-import { isThorough } from '../../../support/budget.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { allStoreCases } from '../store-cases.js';
-import { embeddedFixture, onMultiPaxos, onZab } from './store-fixture.js';
+import { isThorough } from '../../../support/budget.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { allStoreCases } from '../store-cases.ts';
+import { embeddedFixture, onMultiPaxos, onZab } from './store-fixture.ts';
 
 describe('the embedded store on Raft', () => {
   runCases(allStoreCases({ place: () => embeddedFixture(['a']), maxExpiryDelayMs: 1000 }));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { ids, StoreCluster } from './store-cluster.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
+import { ids, StoreCluster } from './store-cluster.ts';
 
 /** Virtual time allowed for clients to recover after an election: a tenth of the election timeout. */
 const RECOVERY_MS = 100;

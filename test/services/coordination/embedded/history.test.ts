@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { defineState, orderedMap } from '../../../../src/entries/state.js';
-import { history } from '../../../../src/services/coordination/embedded/history.js';
-import type { Change } from '../../../../src/services/coordination/embedded/read.js';
-import { collections, type Row } from '../../../../src/services/coordination/embedded/rows.js';
-import { storeState } from '../../../../src/services/coordination/embedded/state.js';
-import { seedsFor } from '../../../support/budget.js';
-import { StateLog } from '../../../replication/state/state-log.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { defineState, orderedMap } from '../../../../src/entries/state.ts';
+import { history } from '../../../../src/services/coordination/embedded/history.ts';
+import type { Change } from '../../../../src/services/coordination/embedded/read.ts';
+import { collections, type Row } from '../../../../src/services/coordination/embedded/rows.ts';
+import { storeState } from '../../../../src/services/coordination/embedded/state.ts';
+import { seedsFor } from '../../../support/budget.ts';
+import { StateLog } from '../../../replication/state/state-log.ts';
 
 /** A reference model that keeps a full copy of the rows at every revision, and a list of all changes. */
 class NaiveStore {

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { LeaseKeeper } from '../../../../src/services/coordination/embedded/lease-keeper.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { LeaseKeeper } from '../../../../src/services/coordination/embedded/lease-keeper.ts';
 
 /** Creates the leader's `LeaseKeeper` on a mock store that has a single one-second lease. */
 async function open() {

@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import type { CoordinationStore, Session } from '../../../../src/entries/coordination.js';
-import { QuorateError, type NodeId } from '../../../../src/entries/core.js';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { LeaseKeeper, type LeaseKeeperOptions } from '../../../../src/services/coordination/embedded/lease-keeper.js';
-import { storeState } from '../../../../src/services/coordination/embedded/state.js';
-import { budget, seedsFor } from '../../../support/budget.js';
-import { StateLog } from '../../../replication/state/state-log.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
-import { ids, StoreCluster } from './store-cluster.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import type { CoordinationStore, Session } from '../../../../src/entries/coordination.ts';
+import { QuorateError, type NodeId } from '../../../../src/entries/core.ts';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
+import { LeaseKeeper, type LeaseKeeperOptions } from '../../../../src/services/coordination/embedded/lease-keeper.ts';
+import { storeState } from '../../../../src/services/coordination/embedded/state.ts';
+import { budget, seedsFor } from '../../../support/budget.ts';
+import { StateLog } from '../../../replication/state/state-log.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
+import { ids, StoreCluster } from './store-cluster.ts';
 
 interface Owner {
   readonly id: NodeId;

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import type { CoordinationStore, WatchEvent } from '../../../../src/entries/coordination.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import type { CoordinationStore, WatchEvent } from '../../../../src/entries/coordination.ts';
 import {
   checkLinearizability,
   HistoryRecorder,
   keyValueModel,
   type KeyValueInput,
   type KeyValueOutput,
-} from '../../../../src/entries/testing.js';
-import { budget, seedsFor } from '../../../support/budget.js';
-import { ids, StoreCluster } from './store-cluster.js';
+} from '../../../../src/entries/testing.ts';
+import { budget, seedsFor } from '../../../support/budget.ts';
+import { ids, StoreCluster } from './store-cluster.ts';
 
 const keys = ['a', 'b', 'c'];
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { listAt } from '../../../../src/entries/coordination/embedded.js';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { StoreCluster } from './store-cluster.js';
-import { HALF_PAGE } from './pages-fixtures.js';
+import { listAt } from '../../../../src/entries/coordination/embedded.ts';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
+import { StoreCluster } from './store-cluster.ts';
+import { HALF_PAGE } from './pages-fixtures.ts';
 
 test('a client can list and watch more data than fits in one page', async () => {
   const cluster = await StoreCluster.start();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { transact } from '../../../../src/entries/coordination/embedded.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
+import { transact } from '../../../../src/entries/coordination/embedded.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
 import {
   readChangesPaged,
   PAGE_BYTES,
@@ -9,13 +9,13 @@ import {
   readRowsPaged,
   type Page,
   type PageRequest,
-} from '../../../../src/services/coordination/embedded/pages.js';
-import type { Change } from '../../../../src/services/coordination/embedded/read.js';
-import { storeState } from '../../../../src/services/coordination/embedded/state.js';
-import type { WatchAnswer } from '../../../../src/services/coordination/embedded/watch-hub.js';
-import { StateLog } from '../../../replication/state/state-log.js';
-import { StoreCluster } from './store-cluster.js';
-import { HALF_PAGE } from './pages-fixtures.js';
+} from '../../../../src/services/coordination/embedded/pages.ts';
+import type { Change } from '../../../../src/services/coordination/embedded/read.ts';
+import { storeState } from '../../../../src/services/coordination/embedded/state.ts';
+import type { WatchAnswer } from '../../../../src/services/coordination/embedded/watch-hub.ts';
+import { StateLog } from '../../../replication/state/state-log.ts';
+import { StoreCluster } from './store-cluster.ts';
+import { HALF_PAGE } from './pages-fixtures.ts';
 
 function storeWith(keys: string) {
   const log = new StateLog(storeState);

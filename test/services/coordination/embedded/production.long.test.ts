@@ -1,13 +1,13 @@
 import { describe } from 'vitest';
-import { openStoreClient, openStoreReplica } from '../../../../src/entries/coordination/embedded.js';
-import { systemClock, type Transport } from '../../../../src/entries/core.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import { productionCases, type CountedPlace } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { EmbeddedEngine } from '../../../../src/services/coordination/embedded/engine.js';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { createStore } from '../../../../src/entries/coordination.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { openStoreClient, openStoreReplica } from '../../../../src/entries/coordination/embedded.ts';
+import { systemClock, type Transport } from '../../../../src/entries/core.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
+import { productionCases, type CountedPlace } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { EmbeddedEngine } from '../../../../src/services/coordination/embedded/engine.ts';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
+import { createStore } from '../../../../src/entries/coordination.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
 
 const ids = ['a', 'b', 'c'];
 const members = Object.fromEntries(ids.map((id) => [id, null]));

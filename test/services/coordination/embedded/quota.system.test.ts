@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { StoreCluster } from './store-cluster.js';
-import { FULL } from './quota-fixtures.js';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
+import { StoreCluster } from './store-cluster.ts';
+import { FULL } from './quota-fixtures.ts';
 
 test('leases have a separate quota, and revoking a lease frees capacity', async () => {
   const cluster = await StoreCluster.start(1, () => ({ maxBytes: 1000 }));

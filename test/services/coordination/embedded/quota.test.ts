@@ -1,14 +1,14 @@
 import { expect, test, vi } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import { storeStatus, transact } from '../../../../src/entries/coordination/embedded.js';
-import { encodeSessionCommand } from '../../../../src/replication/sessions/session-command.js';
-import { encodeBatch } from '../../../../src/replication/state/batch.js';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { defaultMaxBytes } from '../../../../src/services/coordination/node/heap.js';
-import { ids, StoreCluster } from './store-cluster.js';
-import { FULL } from './quota-fixtures.js';
-import { StoreQuota } from '../../../../src/services/coordination/embedded/quota.js';
-import { SizeLimit } from '../../../../src/services/coordination/embedded/size-limit.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import { storeStatus, transact } from '../../../../src/entries/coordination/embedded.ts';
+import { encodeSessionCommand } from '../../../../src/replication/sessions/session-command.ts';
+import { encodeBatch } from '../../../../src/replication/state/batch.ts';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
+import { defaultMaxBytes } from '../../../../src/services/coordination/node/heap.ts';
+import { ids, StoreCluster } from './store-cluster.ts';
+import { FULL } from './quota-fixtures.ts';
+import { StoreQuota } from '../../../../src/services/coordination/embedded/quota.ts';
+import { SizeLimit } from '../../../../src/services/coordination/embedded/size-limit.ts';
 
 const MIB = 1024 ** 2;
 

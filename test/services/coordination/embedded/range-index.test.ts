@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { RangeIndex } from '../../../../src/services/coordination/embedded/range-index.js';
-import type { KeyRange } from '../../../../src/services/coordination/embedded/read.js';
+import { RangeIndex } from '../../../../src/services/coordination/embedded/range-index.ts';
+import type { KeyRange } from '../../../../src/services/coordination/embedded/read.ts';
 
 describe('RangeIndex.matchChanges', () => {
   function share(ranges: readonly KeyRange[]) {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { budget } from '../../../support/budget.js';
-import { StoreCluster } from './store-cluster.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { budget } from '../../../support/budget.ts';
+import { StoreCluster } from './store-cluster.ts';
 
 /** Tracks the longest gap between two writes, in milliseconds. */
 class WriteGaps {

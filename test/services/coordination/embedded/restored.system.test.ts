@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Fence, IdBlocks, Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { ids, StoreCluster } from './store-cluster.js';
+import { Fence, IdBlocks, Mutex, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { ids, StoreCluster } from './store-cluster.ts';
 
 /** Takes a fencing token, a revision and ids: the numbers that must always increase. */
 async function takeNumbers(store: CoordinationStore, fence: Fence): Promise<readonly number[]> {

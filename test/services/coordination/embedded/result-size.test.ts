@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { messagePackCodec } from '../../../../src/base/codec/messagepack.js';
-import { minBytesOf } from '../../../../src/services/coordination/embedded/result-size.js';
+import { messagePackCodec } from '../../../../src/base/codec/messagepack.ts';
+import { minBytesOf } from '../../../../src/services/coordination/embedded/result-size.ts';
 
 test("`minBytesOf` never exceeds a result's MessagePack-encoded size", () => {
   const codec = messagePackCodec();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { afterPrefix } from '../../../../src/services/coordination/embedded/rows.js';
+import { afterPrefix } from '../../../../src/services/coordination/embedded/rows.ts';
 
 describe('afterPrefix', () => {
   it.each([

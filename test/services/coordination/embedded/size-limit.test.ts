@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { SizeLimit } from '../../../../src/services/coordination/embedded/size-limit.js';
+import { SizeLimit } from '../../../../src/services/coordination/embedded/size-limit.ts';
 
 const MIB = 1024 ** 2;
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { storeState } from '../../../../src/services/coordination/embedded/state.js';
-import type { Comparison } from '../../../../src/services/coordination/embedded/transaction.js';
-import { StateLog } from '../../../replication/state/state-log.js';
-import { defineState } from '../../../../src/entries/state.js';
-import { skipToRevision } from '../../../../src/services/coordination/embedded/restored.js';
-import { collections } from '../../../../src/services/coordination/embedded/rows.js';
+import { storeState } from '../../../../src/services/coordination/embedded/state.ts';
+import type { Comparison } from '../../../../src/services/coordination/embedded/transaction.ts';
+import { StateLog } from '../../../replication/state/state-log.ts';
+import { defineState } from '../../../../src/entries/state.ts';
+import { skipToRevision } from '../../../../src/services/coordination/embedded/restored.ts';
+import { collections } from '../../../../src/services/coordination/embedded/rows.ts';
 
 const codeOf = (log: StateLog, name: string, ...args: unknown[]): unknown =>
   (log.all([name, ...args])[0] as { readonly code?: string }).code;

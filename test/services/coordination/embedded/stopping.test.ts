@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { StoreCluster } from './store-cluster.js';
+import { StoreCluster } from './store-cluster.ts';
 
 it.each([0, 1])(
   'the last member closes within two seconds without a quorum, with %i open sessions',

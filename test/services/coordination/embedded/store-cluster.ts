@@ -1,17 +1,17 @@
-import type { CoordinationStore } from '../../../../src/entries/coordination.js';
+import type { CoordinationStore } from '../../../../src/entries/coordination.ts';
 import {
   openStoreClient,
   openStoreReplica,
   type StoreMember,
   type StoreReplicaOptions,
-} from '../../../../src/entries/coordination/embedded.js';
-import { seededRandom, type NodeId, type Transport } from '../../../../src/entries/core.js';
-import { seedNewCluster } from '../../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { copyOf } from '../../../io/storage/copy.js';
-import { SilentNetwork } from '../../../replication/state/silent-network.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+} from '../../../../src/entries/coordination/embedded.ts';
+import { seededRandom, type NodeId, type Transport } from '../../../../src/entries/core.ts';
+import { seedNewCluster } from '../../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
+import { copyOf } from '../../../io/storage/copy.ts';
+import { SilentNetwork } from '../../../replication/state/silent-network.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 export const ids: readonly NodeId[] = ['a', 'b', 'c'];
 

@@ -3,15 +3,15 @@ import {
   openStoreReplica,
   openStoreReplicaOn,
   type StoreMember,
-} from '../../../../src/entries/coordination/embedded.js';
-import { systemClock, type Journal, type Transport } from '../../../../src/entries/core.js';
-import { MultiPaxosNode } from '../../../../src/entries/paxos.js';
-import type { ReplicaNode } from '../../../../src/entries/state.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import type { StorePlace } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../../src/entries/zab.js';
-import { accessOf, createEmbeddedStore } from '../../../../src/services/coordination/embedded/access.js';
+} from '../../../../src/entries/coordination/embedded.ts';
+import { systemClock, type Journal, type Transport } from '../../../../src/entries/core.ts';
+import { MultiPaxosNode } from '../../../../src/entries/paxos.ts';
+import type { ReplicaNode } from '../../../../src/entries/state.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
+import type { StorePlace } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../../src/entries/zab.ts';
+import { accessOf, createEmbeddedStore } from '../../../../src/services/coordination/embedded/access.ts';
 
 /** Opens a member on the given transport and journal. */
 type OpenMember = (

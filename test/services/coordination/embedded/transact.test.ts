@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { memoryStore, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { listAt, transact } from '../../../../src/entries/coordination/embedded.js';
-import type { StorePlace } from '../../../../src/entries/testing.js';
-import { embeddedFixture } from './store-fixture.js';
+import { memoryStore, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { listAt, transact } from '../../../../src/entries/coordination/embedded.ts';
+import type { StorePlace } from '../../../../src/entries/testing.ts';
+import { embeddedFixture } from './store-fixture.ts';
 
 describe('a transaction on an embedded store', () => {
   let place: StorePlace;

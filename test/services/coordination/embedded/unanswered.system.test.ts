@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { listAt, transact } from '../../../../src/entries/coordination/embedded.js';
-import { StoreCluster } from './store-cluster.js';
+import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { listAt, transact } from '../../../../src/entries/coordination/embedded.ts';
+import { StoreCluster } from './store-cluster.ts';
 
 /** Runs `call` on a client that is cut off from all members, and returns its error. */
 async function errorWhenCutOff(call: (store: CoordinationStore) => Promise<unknown>): Promise<unknown> {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { WATCH_MS, WatchHub } from '../../../../src/services/coordination/embedded/watch-hub.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { WATCH_MS, WatchHub } from '../../../../src/services/coordination/embedded/watch-hub.ts';
 
 it('a pending watch does not miss a change made while the member is stopping', async () => {
   const changes: [key: string, revision: number, row: null][] = [];

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { storeStatus } from '../../../../src/entries/coordination/embedded.js';
-import { isTemporary } from '../../../../src/entries/core.js';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
-import { ids, StoreCluster } from './store-cluster.js';
+import { storeStatus } from '../../../../src/entries/coordination/embedded.ts';
+import { isTemporary } from '../../../../src/entries/core.ts';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.ts';
+import { ids, StoreCluster } from './store-cluster.ts';
 
 describe('a watch on an embedded store', () => {
   it('returns only new changes, even from a member that lags behind the watch', async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { EtcdCalls, type UnaryCall } from '../../../../src/services/coordination/etcd-gateway/calls.js';
-import { JsonFields } from '../../../../src/services/coordination/etcd-gateway/json.js';
-import { StoreCluster } from '../embedded/store-cluster.js';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
+import { EtcdCalls, type UnaryCall } from '../../../../src/services/coordination/etcd-gateway/calls.ts';
+import { JsonFields } from '../../../../src/services/coordination/etcd-gateway/json.ts';
+import { StoreCluster } from '../embedded/store-cluster.ts';
 
 describe('revoking a lease', () => {
   /**

@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import { etcdGateway } from '../../../../src/entries/coordination/etcd-gateway.js';
-import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
-import { fetchListener } from '../../../../src/entries/http/node.js';
-import { type StorePlace } from '../../../../src/entries/testing.js';
-import { embeddedFixture } from '../embedded/store-fixture.js';
-import { allStoreCases } from '../store-cases.js';
+import { etcdGateway } from '../../../../src/entries/coordination/etcd-gateway.ts';
+import { connectEtcd } from '../../../../src/entries/coordination/etcd.ts';
+import { fetchListener } from '../../../../src/entries/http/node.ts';
+import { type StorePlace } from '../../../../src/entries/testing.ts';
+import { embeddedFixture } from '../embedded/store-fixture.ts';
+import { allStoreCases } from '../store-cases.ts';
 
 describe("the etcd client, against an embedded store's gateway", () => {
   let place: StorePlace;

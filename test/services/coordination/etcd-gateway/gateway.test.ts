@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { memoryStore, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import type { StoreMember } from '../../../../src/entries/coordination/embedded.js';
-import { etcdGateway, type GatewayHandler } from '../../../../src/entries/coordination/etcd-gateway.js';
-import type { StorePlace } from '../../../../src/entries/testing.js';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { embeddedFixture } from '../embedded/store-fixture.js';
-import { linesOf } from './lines.js';
-import { base64 } from './requests.js';
+import { memoryStore, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import type { StoreMember } from '../../../../src/entries/coordination/embedded.ts';
+import { etcdGateway, type GatewayHandler } from '../../../../src/entries/coordination/etcd-gateway.ts';
+import type { StorePlace } from '../../../../src/entries/testing.ts';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
+import { embeddedFixture } from '../embedded/store-fixture.ts';
+import { linesOf } from './lines.ts';
+import { base64 } from './requests.ts';
 
 describe('the etcd gateway', () => {
   let place: StorePlace;

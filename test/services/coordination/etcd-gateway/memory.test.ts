@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { EtcdCalls } from '../../../../src/services/coordination/etcd-gateway/calls.js';
-import { jsonGateway } from '../../../../src/services/coordination/etcd-gateway/gateway.js';
-import { RequestGuard } from '../../../../src/services/coordination/etcd-gateway/request-guard.js';
-import { JsonFields, jsonParts, toJson } from '../../../../src/services/coordination/etcd-gateway/json.js';
-import { etcdMethods } from '../../../../src/services/coordination/etcd-gateway/methods.js';
-import { MessageMemory } from '../../../../src/traffic/rpc/memory.js';
-import { StoreCluster } from '../embedded/store-cluster.js';
-import { base64 } from './requests.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { EtcdCalls } from '../../../../src/services/coordination/etcd-gateway/calls.ts';
+import { jsonGateway } from '../../../../src/services/coordination/etcd-gateway/gateway.ts';
+import { RequestGuard } from '../../../../src/services/coordination/etcd-gateway/request-guard.ts';
+import { JsonFields, jsonParts, toJson } from '../../../../src/services/coordination/etcd-gateway/json.ts';
+import { etcdMethods } from '../../../../src/services/coordination/etcd-gateway/methods.ts';
+import { MessageMemory } from '../../../../src/traffic/rpc/memory.ts';
+import { StoreCluster } from '../embedded/store-cluster.ts';
+import { base64 } from './requests.ts';
 
 const MIB = 1024 ** 2;
 const LARGE = 'x'.repeat(70_000);

@@ -1,4 +1,4 @@
-import { base64, type GatewayCall } from './requests.js';
+import { base64, type GatewayCall } from './requests.ts';
 
 const KEYS = ['a', 'b', 'b/1', 'c', 'é'];
 

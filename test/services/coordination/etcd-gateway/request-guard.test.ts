@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { StoreMember } from '../../../../src/entries/coordination/embedded.js';
-import { etcdGateway, type GatewayOptions } from '../../../../src/entries/coordination/etcd-gateway.js';
-import type { StorePlace } from '../../../../src/entries/testing.js';
-import { embeddedFixture } from '../embedded/store-fixture.js';
-import { base64 } from './requests.js';
+import type { StoreMember } from '../../../../src/entries/coordination/embedded.ts';
+import { etcdGateway, type GatewayOptions } from '../../../../src/entries/coordination/etcd-gateway.ts';
+import type { StorePlace } from '../../../../src/entries/testing.ts';
+import { embeddedFixture } from '../embedded/store-fixture.ts';
+import { base64 } from './requests.ts';
 
 let place: StorePlace;
 let store: StoreMember;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { MAX_OPERATIONS } from '../../../../src/services/coordination/embedded/transaction.js';
-import { JsonFields } from '../../../../src/services/coordination/etcd-gateway/json.js';
-import { toTransaction, toWatchRequest } from '../../../../src/services/coordination/etcd-gateway/requests.js';
+import { MAX_OPERATIONS } from '../../../../src/services/coordination/embedded/transaction.ts';
+import { JsonFields } from '../../../../src/services/coordination/etcd-gateway/json.ts';
+import { toTransaction, toWatchRequest } from '../../../../src/services/coordination/etcd-gateway/requests.ts';
 
 const key = btoa('a');
 

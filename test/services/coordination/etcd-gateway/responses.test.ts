@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { etcdGateway } from '../../../../src/entries/coordination/etcd-gateway.js';
-import { embeddedFixture } from '../embedded/store-fixture.js';
-import { RECORDED, recordTranscript } from './transcript.js';
+import { etcdGateway } from '../../../../src/entries/coordination/etcd-gateway.ts';
+import { embeddedFixture } from '../embedded/store-fixture.ts';
+import { RECORDED, recordTranscript } from './transcript.ts';
 
 it("the gateway's responses match those recorded from etcd", async () => {
   const place = await embeddedFixture(['a']);

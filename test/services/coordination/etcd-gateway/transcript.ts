@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { LEASES, RandomRequests } from './random-requests.js';
-import { calls, edgeCalls, type GatewayCall } from './requests.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { LEASES, RandomRequests } from './random-requests.ts';
+import { calls, edgeCalls, type GatewayCall } from './requests.ts';
 
 /** The transcript of a real etcd. `twin.system.test.ts` checks it, and rewrites it with `--update`. */
 export const RECORDED = fileURLToPath(new URL('answers-of-etcd.txt', import.meta.url));

@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { etcdGateway, type GatewayHandler } from '../../../../src/entries/coordination/etcd-gateway.js';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { budget, FIRST_SEED, isThorough } from '../../../support/budget.js';
-import { startEtcd } from '../../../support/servers/etcd.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { embeddedFixture } from '../embedded/store-fixture.js';
-import { linesOf } from './lines.js';
-import { LEASES, RandomRequests } from './random-requests.js';
-import { base64, type GatewayCall } from './requests.js';
-import { parse, RECORDED, recordTranscript } from './transcript.js';
+import { etcdGateway, type GatewayHandler } from '../../../../src/entries/coordination/etcd-gateway.ts';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { budget, FIRST_SEED, isThorough } from '../../../support/budget.ts';
+import { startEtcd } from '../../../support/servers/etcd.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { embeddedFixture } from '../embedded/store-fixture.ts';
+import { linesOf } from './lines.ts';
+import { LEASES, RandomRequests } from './random-requests.ts';
+import { base64, type GatewayCall } from './requests.ts';
+import { parse, RECORDED, recordTranscript } from './transcript.ts';
 
 /**
  * Starts etcd and the gateway for a suite. The returned function sends a request to both, and lists etcd's response

@@ -1,12 +1,12 @@
 import { onTestFinished } from 'vitest';
-import type { CoordinationStore } from '../../../../src/entries/coordination.js';
-import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { PAGE_BYTES } from '../../../../src/services/coordination/embedded/pages.js';
-import type { Operation } from '../../../../src/services/coordination/embedded/transaction.js';
-import type { WatchSpec, WatchStreamRequest } from '../../../../src/services/coordination/etcd-gateway/requests.js';
-import { WatchFeed } from '../../../../src/services/coordination/etcd-gateway/watch-feed.js';
-import { WatchStream } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
-import { ids, StoreCluster } from '../embedded/store-cluster.js';
+import type { CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
+import { PAGE_BYTES } from '../../../../src/services/coordination/embedded/pages.ts';
+import type { Operation } from '../../../../src/services/coordination/embedded/transaction.ts';
+import type { WatchSpec, WatchStreamRequest } from '../../../../src/services/coordination/etcd-gateway/requests.ts';
+import { WatchFeed } from '../../../../src/services/coordination/etcd-gateway/watch-feed.ts';
+import { WatchStream } from '../../../../src/services/coordination/etcd-gateway/watch-stream.ts';
+import { ids, StoreCluster } from '../embedded/store-cluster.ts';
 
 export interface WatchResponse {
   readonly header: { readonly revision: number };

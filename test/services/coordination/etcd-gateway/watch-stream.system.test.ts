@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { createTurnQueue } from '../../../../src/services/coordination/embedded/turns.js';
-import { seededRandom, systemClock } from '../../../../src/entries/core.js';
-import { PROGRESS_NOTIFY_MS } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
-import { seedsFor } from '../../../support/budget.js';
+import { createTurnQueue } from '../../../../src/services/coordination/embedded/turns.ts';
+import { seededRandom, systemClock } from '../../../../src/entries/core.ts';
+import { PROGRESS_NOTIFY_MS } from '../../../../src/services/coordination/etcd-gateway/watch-stream.ts';
+import { seedsFor } from '../../../support/budget.ts';
 import {
   ALL,
   create,
@@ -12,7 +12,7 @@ import {
   setUpWatches,
   formatResponse,
   type WatchResponse,
-} from './watch-stream-fixtures.js';
+} from './watch-stream-fixtures.ts';
 
 describe('a watch progress response', () => {
   it('is sent after the catch-up events of a watch that starts in the past', async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { MAX_KEY_BYTES, MAX_WATCHES } from '../../../../src/services/coordination/etcd-gateway/watch-feed.js';
-import { WatchStream } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
-import { create, revisionsIn, setUpWatches, formatResponse, type WatchResponse } from './watch-stream-fixtures.js';
-import { ALL, putOf } from './watch-stream-fixtures.js';
+import { MAX_KEY_BYTES, MAX_WATCHES } from '../../../../src/services/coordination/etcd-gateway/watch-feed.ts';
+import { WatchStream } from '../../../../src/services/coordination/etcd-gateway/watch-stream.ts';
+import { create, revisionsIn, setUpWatches, formatResponse, type WatchResponse } from './watch-stream-fixtures.ts';
+import { ALL, putOf } from './watch-stream-fixtures.ts';
 
 describe('WatchStream', () => {
   it('sends `created` responses in request order, including for rejected and catch-up watches', async () => {

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Etcd3, EtcdLeaseInvalidError, EtcdLockFailedError } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { findProgram, isInstalled } from '../../../support/servers/installed.js';
-import { Authority } from '../../../io/transport/certificates.js';
-import { bundledForTests } from '../../../e2e/process/bundle.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
-import { SLOW_POLL } from '../../../tools/cli/operator.js';
-import { NO_PROXY, EtcdClient } from './client.js';
+import { findProgram, isInstalled } from '../../../support/servers/installed.ts';
+import { Authority } from '../../../io/transport/certificates.ts';
+import { bundledForTests } from '../../../e2e/process/bundle.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { SLOW_POLL } from '../../../tools/cli/operator.ts';
+import { NO_PROXY, EtcdClient } from './client.ts';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);
 const TOKEN = 'a-token-of-a-test';

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../../src/base/core/errors.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { ClientUrls } from '../../../../src/services/coordination/embedded/client-urls.js';
-import { toEtcdError } from '../../../../src/services/coordination/etcd-server/errors.js';
-import { guardMiddleware } from '../../../../src/services/coordination/etcd-server/guard.js';
-import { EtcdMember } from '../../../../src/services/coordination/etcd-server/member.js';
+import { QuorateError } from '../../../../src/base/core/errors.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { ClientUrls } from '../../../../src/services/coordination/embedded/client-urls.ts';
+import { toEtcdError } from '../../../../src/services/coordination/etcd-server/errors.ts';
+import { guardMiddleware } from '../../../../src/services/coordination/etcd-server/guard.ts';
+import { EtcdMember } from '../../../../src/services/coordination/etcd-server/member.ts';
 
 it('`EtcdMember` updates `hasLeader` and the term at each leader change', async () => {
   const clock = new VirtualClock();

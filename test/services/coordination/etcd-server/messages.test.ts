@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { loadSync } from '@grpc/proto-loader';
 import { expect, it } from 'vitest';
-import { MESSAGES, type Messages } from '../../../../src/services/coordination/etcd-server/messages.js';
+import { MESSAGES, type Messages } from '../../../../src/services/coordination/etcd-server/messages.ts';
 
 interface Descriptor {
   readonly name: string;

@@ -3,11 +3,11 @@ import { chown, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import postgres from 'postgres';
 import { expect, it, onTestFinished } from 'vitest';
-import { findProgram, isInstalled } from '../../../support/servers/installed.js';
-import { postgresUrl, postgresUser } from '../../../support/servers/postgres.js';
-import { startServer } from '../../../support/servers/server.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
-import { MEMBERS, Operator, SLOW_POLL } from '../../../tools/cli/operator.js';
+import { findProgram, isInstalled } from '../../../support/servers/installed.ts';
+import { postgresUrl, postgresUser } from '../../../support/servers/postgres.ts';
+import { startServer } from '../../../support/servers/server.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { MEMBERS, Operator, SLOW_POLL } from '../../../tools/cli/operator.ts';
 
 const TOKEN = 'a-token-of-a-test';
 

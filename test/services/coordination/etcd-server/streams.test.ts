@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { unlessAborted } from '../../../../src/base/waiting/index.js';
-import type { Fields } from '../../../../src/services/coordination/etcd-gateway/fields.js';
-import { toEtcdError, stoppedError } from '../../../../src/services/coordination/etcd-server/errors.js';
-import { ProtobufFields } from '../../../../src/services/coordination/etcd-server/protobuf.js';
-import { inBatches, MAX_BATCH, StreamTerminator } from '../../../../src/services/coordination/etcd-server/streams.js';
-import { statusOf } from '../../../../src/traffic/rpc/status.js';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { unlessAborted } from '../../../../src/base/waiting/index.ts';
+import type { Fields } from '../../../../src/services/coordination/etcd-gateway/fields.ts';
+import { toEtcdError, stoppedError } from '../../../../src/services/coordination/etcd-server/errors.ts';
+import { ProtobufFields } from '../../../../src/services/coordination/etcd-server/protobuf.ts';
+import { inBatches, MAX_BATCH, StreamTerminator } from '../../../../src/services/coordination/etcd-server/streams.ts';
+import { statusOf } from '../../../../src/traffic/rpc/status.ts';
 
 function etcdStatusOf(error: unknown): string {
   const { code, message } = statusOf(toEtcdError(error) as QuorateError, '');

@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { StoreMember } from '../../../../src/entries/coordination/embedded.js';
-import { openEtcdServer } from '../../../../src/entries/coordination/etcd-server.js';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { budget, FIRST_SEED } from '../../../support/budget.js';
-import { startEtcd } from '../../../support/servers/etcd.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { embeddedFixture } from '../embedded/store-fixture.js';
-import { LEASES, RandomRequests } from '../etcd-gateway/random-requests.js';
-import { base64, calls, edgeCalls, type GatewayCall } from '../etcd-gateway/requests.js';
-import { EtcdClient, type Reply } from './client.js';
+import type { StoreMember } from '../../../../src/entries/coordination/embedded.ts';
+import { openEtcdServer } from '../../../../src/entries/coordination/etcd-server.ts';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { budget, FIRST_SEED } from '../../../support/budget.ts';
+import { startEtcd } from '../../../support/servers/etcd.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { embeddedFixture } from '../embedded/store-fixture.ts';
+import { LEASES, RandomRequests } from '../etcd-gateway/random-requests.ts';
+import { base64, calls, edgeCalls, type GatewayCall } from '../etcd-gateway/requests.ts';
+import { EtcdClient, type Reply } from './client.ts';
 
 const METHODS: Readonly<Record<string, string | undefined>> = {
   'kv/range': 'KV/Range',

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { unlessAborted } from '../../../../src/base/waiting/index.js';
-import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { unlessAborted } from '../../../../src/base/waiting/index.ts';
+import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 const header = { revision: '9' };
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
-import { startEtcd } from '../../../support/servers/etcd.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { allStoreCases } from '../store-cases.js';
+import { connectEtcd } from '../../../../src/entries/coordination/etcd.ts';
+import { startEtcd } from '../../../support/servers/etcd.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { allStoreCases } from '../store-cases.ts';
 
 describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
   let server: Awaited<ReturnType<typeof startEtcd>>;

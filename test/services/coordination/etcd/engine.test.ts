@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.js';
-import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.ts';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 type Answer = (path: string) => readonly object[];
 

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { onAbort } from '../../../../src/base/waiting/index.js';
-import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.js';
-import { systemClock, type Clock } from '../../../../src/entries/core.js';
-import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
-import { startEtcd } from '../../../support/servers/etcd.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { Network, connectionRefused } from '../network.js';
+import { onAbort } from '../../../../src/base/waiting/index.ts';
+import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.ts';
+import { systemClock, type Clock } from '../../../../src/entries/core.ts';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.ts';
+import { startEtcd } from '../../../support/servers/etcd.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { Network, connectionRefused } from '../network.ts';
 
 describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
   let server: Awaited<ReturnType<typeof startEtcd>>;

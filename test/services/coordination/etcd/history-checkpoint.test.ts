@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { readAnswer } from '../../../../src/services/coordination/etcd/responses.js';
-import { EtcdKeyCodec } from '../../../../src/services/coordination/etcd/keys.js';
+import { readAnswer } from '../../../../src/services/coordination/etcd/responses.ts';
+import { EtcdKeyCodec } from '../../../../src/services/coordination/etcd/keys.ts';
 import {
   verifyCheckpoint,
   readCheckpoint,
   checkpointOf,
-} from '../../../../src/services/coordination/etcd/history-checkpoint.js';
+} from '../../../../src/services/coordination/etcd/history-checkpoint.ts';
 
 const { signal } = new AbortController();
 const header = { revision: '9' };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.js';
-import { refusedWatchError } from '../../../../src/services/coordination/etcd/responses.js';
+import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.ts';
+import { refusedWatchError } from '../../../../src/services/coordination/etcd/responses.ts';
 
 /** Returns the error from `connectEtcd` when the server responds with `status` and `body`. */
 async function connectError(status: number, body: string, options: EtcdOptions = {}): Promise<unknown> {

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.js';
-import { enableUsers, ETCD_USER as user, startEtcd } from '../../../support/servers/etcd.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { Authority } from '../../../io/transport/certificates.js';
-import { until } from '../../../support/until.js';
-import { putViaCli } from '../put-via-cli.js';
+import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.ts';
+import { enableUsers, ETCD_USER as user, startEtcd } from '../../../support/servers/etcd.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { Authority } from '../../../io/transport/certificates.ts';
+import { until } from '../../../support/until.ts';
+import { putViaCli } from '../put-via-cli.ts';
 
 describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {
   let server: Awaited<ReturnType<typeof startEtcd>>;

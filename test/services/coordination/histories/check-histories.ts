@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { Mutex, ReadWriteLock, Semaphore } from '../../../../src/entries/coordination.js';
-import { runHistory, type LockFactory } from './document-history.js';
-import { TTL_MS, World } from './world.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { Mutex, ReadWriteLock, Semaphore } from '../../../../src/entries/coordination.ts';
+import { runHistory, type LockFactory } from './document-history.ts';
+import { TTL_MS, World } from './world.ts';
 
 const NO_VIOLATIONS = { lostUpdates: [], tornReads: [], twoOwners: [], refusedOwners: [], stuck: [] };
 

@@ -1,7 +1,7 @@
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import type { CoordinationStore, Grant } from '../../../../src/entries/coordination.js';
-import { SharedDocument } from './document.js';
-import { TTL_MS, World, type ProcessContext } from './world.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import type { CoordinationStore, Grant } from '../../../../src/entries/coordination.ts';
+import { SharedDocument } from './document.ts';
+import { TTL_MS, World, type ProcessContext } from './world.ts';
 
 /** A `Grant`, or the subset of it that another lock implementation provides. */
 export type HeldLock = Pick<Grant, 'release'> & Partial<Grant>;

@@ -1,4 +1,4 @@
-import { Fence, type Fenced } from '../../../../src/entries/coordination.js';
+import { Fence, type Fenced } from '../../../../src/entries/coordination.ts';
 
 /**
  * The resource that the lock protects. Each owner performs a read-modify-write, so a broken lock shows up as a lost

@@ -1,6 +1,6 @@
 import { describe, it } from 'vitest';
-import { budget, seedsFor } from '../../../support/budget.js';
-import { checkMutex, checkReadWriteLock, checkSemaphore } from './check-histories.js';
+import { budget, seedsFor } from '../../../support/budget.ts';
+import { checkMutex, checkReadWriteLock, checkSemaphore } from './check-histories.ts';
 
 describe('locks under simulated faults', { timeout: budget(120_000, 1_800_000) }, () => {
   it('a mutex prevents lost updates', () => checkMutex(seedsFor(5, 10_000)));

@@ -1,8 +1,8 @@
-import { onAbort } from '../../../../src/base/waiting/index.js';
-import type { StoreEngine } from '../../../../src/entries/coordination.js';
-import { TimeoutError } from '../../../../src/entries/core.js';
-import type { VirtualClock } from '../../../../src/entries/testing.js';
-import type { SimulatedProcess } from '../simulated-process.js';
+import { onAbort } from '../../../../src/base/waiting/index.ts';
+import type { StoreEngine } from '../../../../src/entries/coordination.ts';
+import { TimeoutError } from '../../../../src/entries/core.ts';
+import type { VirtualClock } from '../../../../src/entries/testing.ts';
+import type { SimulatedProcess } from '../simulated-process.ts';
 
 /** How long a process waits for an answer. */
 const TIMEOUT_MS = 300;

@@ -1,11 +1,11 @@
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import type { CoordinationStore, Grant } from '../../../../src/entries/coordination.js';
-import { isQuorateError, seededRandom } from '../../../../src/entries/core.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { createStore } from '../../../../src/services/coordination/create-store.js';
-import { MemoryEngine } from '../../../../src/services/coordination/memory-engine.js';
-import { SimulatedProcess } from '../simulated-process.js';
-import { Network, type FaultRates } from './network.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import type { CoordinationStore, Grant } from '../../../../src/entries/coordination.ts';
+import { isQuorateError, seededRandom } from '../../../../src/entries/core.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { createStore } from '../../../../src/services/coordination/create-store.ts';
+import { MemoryEngine } from '../../../../src/services/coordination/memory-engine.ts';
+import { SimulatedProcess } from '../simulated-process.ts';
+import { Network, type FaultRates } from './network.ts';
 
 /** The resources of one simulated process. */
 export interface ProcessContext {

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Bucket } from '../../../../src/services/coordination/nats/bucket.js';
-import { FirstKeysCache } from '../../../../src/services/coordination/nats/first-keys.js';
-import { BucketIdentity } from '../../../../src/services/coordination/nats/bucket-identity.js';
-import { QuorateError } from '../../../../src/entries/core.js';
+import { Bucket } from '../../../../src/services/coordination/nats/bucket.ts';
+import { FirstKeysCache } from '../../../../src/services/coordination/nats/first-keys.ts';
+import { BucketIdentity } from '../../../../src/services/coordination/nats/bucket-identity.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
 
 const { signal } = new AbortController();
 

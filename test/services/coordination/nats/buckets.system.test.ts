@@ -1,12 +1,12 @@
 import { jetstreamManager, type StreamAPI, type StreamConfig } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startNatsWith } from '../../../support/servers/nats.js';
-import { until } from '../../../support/until.js';
-import { renewalClock } from '../renewal-clock.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startNatsWith } from '../../../support/servers/nats.ts';
+import { until } from '../../../support/until.ts';
+import { renewalClock } from '../renewal-clock.ts';
 
 describe.runIf(isInstalled('nats'))('a NATS store with operator-managed buckets', () => {
   let servers: string;

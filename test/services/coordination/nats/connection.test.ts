@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { TimeoutError } from '../../../../src/base/core/errors.js';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { NatsLink } from '../../../../src/services/coordination/nats/connection.js';
-import { dial } from '../../../../src/services/coordination/nats/dial.js';
-import { createLogin } from '../../../../src/services/coordination/nats/login.js';
+import { TimeoutError } from '../../../../src/base/core/errors.ts';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { NatsLink } from '../../../../src/services/coordination/nats/connection.ts';
+import { dial } from '../../../../src/services/coordination/nats/dial.ts';
+import { createLogin } from '../../../../src/services/coordination/nats/login.ts';
 
 const { signal } = new AbortController();
 

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import type { NatsEngineOptions } from '../../../../src/services/coordination/nats/engine.js';
-import { FakeNatsBuckets } from '../../../support/servers/fake-nats-buckets.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
-import { onFakeNats } from '../on-mocks.js';
-import { keysOf } from '../store-cases.js';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import type { NatsEngineOptions } from '../../../../src/services/coordination/nats/engine.ts';
+import { FakeNatsBuckets } from '../../../support/servers/fake-nats-buckets.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
+import { onFakeNats } from '../on-mocks.ts';
+import { keysOf } from '../store-cases.ts';
 
 /** Opens two stores on a fake server. `silent` never renews its sessions, because its clock is paused. */
 async function open(options?: Partial<NatsEngineOptions>) {

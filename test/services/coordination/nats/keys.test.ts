@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { decodeKey, encodeKey, filterOf } from '../../../../src/services/coordination/nats/keys.js';
+import { decodeKey, encodeKey, filterOf } from '../../../../src/services/coordination/nats/keys.ts';
 
 it('`encodeKey` turns any key into a valid, decodable NATS subject that matches its prefix filters', () => {
   const key = fc.string({ unit: 'grapheme', minLength: 1 }).map((text) => text.replace(/\p{Surrogate}/gu, '/'));

@@ -1,15 +1,15 @@
 import { Kvm } from '@nats-io/kv';
 import { connect } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.js';
-import type { Clock } from '../../../../src/entries/core.js';
-import { countKeys } from '../../../../src/services/coordination/create-store.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startNats } from '../../../support/servers/nats.js';
-import { until } from '../../../support/until.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { testFaults } from '../faults.js';
-import { allStoreCases } from '../store-cases.js';
+import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.ts';
+import type { Clock } from '../../../../src/entries/core.ts';
+import { countKeys } from '../../../../src/services/coordination/create-store.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startNats } from '../../../support/servers/nats.ts';
+import { until } from '../../../support/until.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { testFaults } from '../faults.ts';
+import { allStoreCases } from '../store-cases.ts';
 
 describe.runIf(isInstalled('nats'))('a store on NATS', () => {
   let server: Awaited<ReturnType<typeof startNats>>;

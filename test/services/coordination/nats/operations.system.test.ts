@@ -3,14 +3,14 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
 import { connect, nkeys } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import { connectNats } from '../../../../src/entries/coordination/nats.js';
-import { runCommand } from '../../../../src/tools/cli/run.js';
-import { isThorough } from '../../../support/budget.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startNatsWith } from '../../../support/servers/nats.js';
-import { writeTlsFiles } from '../../../support/servers/tls-files.js';
-import { until } from '../../../support/until.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import { connectNats } from '../../../../src/entries/coordination/nats.ts';
+import { runCommand } from '../../../../src/tools/cli/run.ts';
+import { isThorough } from '../../../support/budget.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startNatsWith } from '../../../support/servers/nats.ts';
+import { writeTlsFiles } from '../../../support/servers/tls-files.ts';
+import { until } from '../../../support/until.ts';
 
 async function start(config = '') {
   const server = await startNatsWith(config);

@@ -1,14 +1,14 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, it } from 'vitest';
-import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.js';
-import type { Clock } from '../../../../src/entries/core.js';
-import { productionCases } from '../../../../src/entries/testing.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startNats, startNatsCluster, startNatsWith, type NatsServer } from '../../../support/servers/nats.js';
-import { until } from '../../../support/until.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { hasClusters, selectProductionCases } from '../production.js';
+import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.ts';
+import type { Clock } from '../../../../src/entries/core.ts';
+import { productionCases } from '../../../../src/entries/testing.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startNats, startNatsCluster, startNatsWith, type NatsServer } from '../../../support/servers/nats.ts';
+import { until } from '../../../support/until.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { hasClusters, selectProductionCases } from '../production.ts';
 
 const addressOf = ({ port }: NatsServer): string => `127.0.0.1:${port}`;
 const open = (servers: readonly NatsServer[], options: Partial<NatsOptions> = {}) =>

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { lastBefore } from '../../../../src/services/coordination/nats/search.js';
+import { lastBefore } from '../../../../src/services/coordination/nats/search.ts';
 
 async function search(sequences: readonly number[], before: number) {
   let requests = 0;

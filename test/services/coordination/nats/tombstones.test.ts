@@ -1,10 +1,10 @@
 import { headers } from '@nats-io/transport-node';
 import { describe, expect, it, vi } from 'vitest';
-import { MAX_KEPT, Tombstones, type TombstonesOptions } from '../../../../src/services/coordination/nats/tombstones.js';
-import { FakeNatsBuckets } from '../../../support/servers/fake-nats-buckets.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
-import { onFakeNats } from '../on-mocks.js';
-import { keysOf } from '../store-cases.js';
+import { MAX_KEPT, Tombstones, type TombstonesOptions } from '../../../../src/services/coordination/nats/tombstones.ts';
+import { FakeNatsBuckets } from '../../../support/servers/fake-nats-buckets.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
+import { onFakeNats } from '../on-mocks.ts';
+import { keysOf } from '../store-cases.ts';
 
 async function open(version = '2.10.27') {
   const time = new VirtualTime();

@@ -1,18 +1,18 @@
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
-import { sqlStore } from '../../../../src/entries/coordination/sql.js';
-import { postgresDatabase } from '../../../../src/entries/sql.js';
-import { isInstalled } from '../../../support/servers/installed.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import { connectPostgres } from '../../../../src/entries/coordination/postgres.ts';
+import { sqlStore } from '../../../../src/entries/coordination/sql.ts';
+import { postgresDatabase } from '../../../../src/entries/sql.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
 import {
   administer,
   postgresUrl,
   startPgbouncer,
   startPostgres,
   type PostgresServer,
-} from '../../../support/servers/postgres.js';
-import { until } from '../../../support/until.js';
+} from '../../../support/servers/postgres.ts';
+import { until } from '../../../support/until.ts';
 
 const outcomesOf = (calls: Promise<unknown>[]) =>
   Promise.all(calls.map((call) => call.catch((error: { code: string }) => error.code)));

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.js';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { createPool, type PoolOptions } from '../../../../src/services/coordination/postgres/connections.js';
-import { postgresError, isCollision, needsSchemaSetup } from '../../../../src/io/sql/postgres-errors.js';
-import { createLazyQuery } from '../../../../src/services/coordination/postgres/user-pool.js';
-import { StatementRunner } from '../../../../src/services/coordination/postgres/statements.js';
+import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.ts';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { createPool, type PoolOptions } from '../../../../src/services/coordination/postgres/connections.ts';
+import { postgresError, isCollision, needsSchemaSetup } from '../../../../src/io/sql/postgres-errors.ts';
+import { createLazyQuery } from '../../../../src/services/coordination/postgres/user-pool.ts';
+import { StatementRunner } from '../../../../src/services/coordination/postgres/statements.ts';
 
 const { signal } = new AbortController();
 const failure = (code: string, message = 'refused'): Error => Object.assign(new Error(message), { code });

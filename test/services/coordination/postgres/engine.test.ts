@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { connectPostgres, type PostgresRow } from '../../../../src/entries/coordination/postgres.js';
-import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { connectPostgres, type PostgresRow } from '../../../../src/entries/coordination/postgres.ts';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 /**
  * Opens a store on a mock that returns `row` for every statement. `calls` records the name and arguments of each SQL

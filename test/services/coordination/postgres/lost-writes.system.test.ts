@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
+import { connectPostgres } from '../../../../src/entries/coordination/postgres.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.ts';
 
 describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
   let server: PostgresServer;

@@ -1,13 +1,13 @@
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connectPostgres, type PostgresOptions } from '../../../../src/entries/coordination/postgres.js';
-import type { Clock } from '../../../../src/entries/core.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startPostgres } from '../../../support/servers/postgres.js';
-import { until } from '../../../support/until.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { testFaults } from '../faults.js';
-import { allStoreCases } from '../store-cases.js';
+import { connectPostgres, type PostgresOptions } from '../../../../src/entries/coordination/postgres.ts';
+import type { Clock } from '../../../../src/entries/core.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startPostgres } from '../../../support/servers/postgres.ts';
+import { until } from '../../../support/until.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { testFaults } from '../faults.ts';
+import { allStoreCases } from '../store-cases.ts';
 
 describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
   let server: Awaited<ReturnType<typeof startPostgres>>;

@@ -1,11 +1,11 @@
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { connectPostgres, type PostgresOptions } from '../../../../src/entries/coordination/postgres.js';
-import type { Clock } from '../../../../src/entries/core.js';
-import { productionCases } from '../../../../src/entries/testing.js';
-import { postgresDatabase } from '../../../../src/entries/transaction.js';
-import { Relay } from '../../../support/relay.js';
-import { isInstalled } from '../../../support/servers/installed.js';
+import { connectPostgres, type PostgresOptions } from '../../../../src/entries/coordination/postgres.ts';
+import type { Clock } from '../../../../src/entries/core.ts';
+import { productionCases } from '../../../../src/entries/testing.ts';
+import { postgresDatabase } from '../../../../src/entries/transaction.ts';
+import { Relay } from '../../../support/relay.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
 import {
   administer,
   postgresUrl,
@@ -13,12 +13,12 @@ import {
   startPostgres,
   startReplicated,
   type PostgresServer,
-} from '../../../support/servers/postgres.js';
-import { Authority } from '../../../io/transport/certificates.js';
-import { until } from '../../../support/until.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { hasClusters, selectProductionCases } from '../production.js';
-import { putViaCli } from '../put-via-cli.js';
+} from '../../../support/servers/postgres.ts';
+import { Authority } from '../../../io/transport/certificates.ts';
+import { until } from '../../../support/until.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { hasClusters, selectProductionCases } from '../production.ts';
+import { putViaCli } from '../put-via-cli.ts';
 
 const QUIET = { pollMs: 100, log: () => {} };
 

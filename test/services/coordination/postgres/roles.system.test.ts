@@ -1,11 +1,11 @@
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
-import { until } from '../../../support/until.js';
-import { renewalClock } from '../renewal-clock.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import { connectPostgres } from '../../../../src/entries/coordination/postgres.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.ts';
+import { until } from '../../../support/until.ts';
+import { renewalClock } from '../renewal-clock.ts';
 
 const LONG_TIMEOUT = { callTimeoutMs: 60_000, log: () => {} };
 

@@ -1,12 +1,12 @@
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { connectPostgres, type PostgresOptions } from '../../../../src/entries/coordination/postgres.js';
-import { isQuorateError } from '../../../../src/entries/core.js';
-import { postgresDatabase } from '../../../../src/entries/transaction.js';
-import { Relay } from '../../../support/relay.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { administer, postgresUrl, startReplicated } from '../../../support/servers/postgres.js';
-import { until } from '../../../support/until.js';
+import { connectPostgres, type PostgresOptions } from '../../../../src/entries/coordination/postgres.ts';
+import { isQuorateError } from '../../../../src/entries/core.ts';
+import { postgresDatabase } from '../../../../src/entries/transaction.ts';
+import { Relay } from '../../../support/relay.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { administer, postgresUrl, startReplicated } from '../../../support/servers/postgres.ts';
+import { until } from '../../../support/until.ts';
 
 const WAITING = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
 

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { wrapUserQuery } from '../../../../src/services/coordination/postgres/user-pool.js';
-import { StoreTables } from '../../../../src/services/coordination/postgres/tables.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { wrapUserQuery } from '../../../../src/services/coordination/postgres/user-pool.ts';
+import { StoreTables } from '../../../../src/services/coordination/postgres/tables.ts';
 
 const ROW = { is_there: true, format: 1, incarnation: '1', revision: '5' };
 const failure = (code: string): Error => Object.assign(new Error('no replica identity'), { code });

@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
-import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
-import { until } from '../../../support/until.js';
+import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { connectPostgres } from '../../../../src/entries/coordination/postgres.ts';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.ts';
+import { until } from '../../../support/until.ts';
 
 /** The frozen data of 1.0.0. The dump has a store with one key, and no index on the table `store`. */
 const ARCHIVE = 'test/compat/data/archives/07e9253e.tar.xz';

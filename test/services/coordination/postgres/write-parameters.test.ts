@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { WriteBatcher } from '../../../../src/services/coordination/postgres/writes.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+import { WriteBatcher } from '../../../../src/services/coordination/postgres/writes.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
 type Write = Parameters<WriteBatcher['run']>[0];
 

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { connectPostgres } from '../../../../src/entries/coordination/postgres.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 /** Opens a store on a mock that calls `write` for each statement that contains puts. */
 async function open() {

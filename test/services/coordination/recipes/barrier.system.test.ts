@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Barrier } from '../../../../src/entries/coordination.js';
-import { StoreCluster } from '../embedded/store-cluster.js';
+import { Barrier } from '../../../../src/entries/coordination.ts';
+import { StoreCluster } from '../embedded/store-cluster.ts';
 
 describe('a barrier', () => {
   it.each([300, 700, 1100, 2500])(

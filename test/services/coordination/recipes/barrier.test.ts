@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Barrier } from '../../../../src/entries/coordination.js';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { Owners } from '../owners.js';
+import { Barrier } from '../../../../src/entries/coordination.ts';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { Owners } from '../owners.ts';
 
 describe('a barrier', () => {
   it('blocks processes until all have arrived, in every round', async () => {

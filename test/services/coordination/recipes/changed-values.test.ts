@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Settings, Tasks } from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
+import { Settings, Tasks } from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
 
 it('a task is retried with its stored input and checkpoint after its handler has changed them in place', async () => {
   const owners = new Owners();

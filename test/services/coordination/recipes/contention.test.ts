@@ -10,9 +10,9 @@ import {
   type Grant,
   type LockOptions,
   type OwnerOptions,
-} from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
-import { SimulatedProcess } from '../simulated-process.js';
+} from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
+import { SimulatedProcess } from '../simulated-process.ts';
 
 type Take = (store: CoordinationStore, options?: LockOptions, owner?: OwnerOptions) => Promise<Grant>;
 

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Election, type Holder } from '../../../../src/entries/coordination.js';
-import { pause, QuorateError } from '../../../../src/entries/core.js';
-import { QueueLock } from '../../../../src/services/coordination/recipes/queue-lock.js';
-import { Owners } from '../owners.js';
-import { collect } from './collect.js';
+import { Election, type Holder } from '../../../../src/entries/coordination.ts';
+import { pause, QuorateError } from '../../../../src/entries/core.ts';
+import { QueueLock } from '../../../../src/services/coordination/recipes/queue-lock.ts';
+import { Owners } from '../owners.ts';
+import { collect } from './collect.ts';
 
 const candidate = (owners: Owners, owner: string): Election => new Election(owners.open(), 'scheduler', { owner });
 

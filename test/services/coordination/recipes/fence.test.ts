@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Fence, memoryStore, Mutex, type Fenced } from '../../../../src/entries/coordination.js';
+import { Fence, memoryStore, Mutex, type Fenced } from '../../../../src/entries/coordination.ts';
 
 const etcd = (token: bigint | string, isShared = false) => ({ engine: 'etcd', token, isShared });
 

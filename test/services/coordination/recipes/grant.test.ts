@@ -7,9 +7,9 @@ import {
   Semaphore,
   type CoordinationStore,
   type LockOptions,
-} from '../../../../src/entries/coordination.js';
-import { sleep } from '../../../../src/base/waiting/index.js';
-import { Owners } from '../owners.js';
+} from '../../../../src/entries/coordination.ts';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import { Owners } from '../owners.ts';
 
 describe('a grant', () => {
   it.each(['before', 'after'])(

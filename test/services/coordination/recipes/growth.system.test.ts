@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../src/base/core/random.js';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { Election, NodeNumbers, Registry, Tasks } from '../../../../src/entries/coordination.js';
-import { StoreCluster } from '../embedded/store-cluster.js';
-import { Owners } from '../owners.js';
+import { seededRandom } from '../../../../src/base/core/random.ts';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { Election, NodeNumbers, Registry, Tasks } from '../../../../src/entries/coordination.ts';
+import { StoreCluster } from '../embedded/store-cluster.ts';
+import { Owners } from '../owners.ts';
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 

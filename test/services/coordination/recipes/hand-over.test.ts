@@ -7,9 +7,9 @@ import {
   type CoordinationStore,
   type Grant,
   type StoreEngine,
-} from '../../../../src/entries/coordination.js';
-import { budget } from '../../../support/budget.js';
-import { Owners } from '../owners.js';
+} from '../../../../src/entries/coordination.ts';
+import { budget } from '../../../support/budget.ts';
+import { Owners } from '../owners.ts';
 
 /** Opens a store that calls `count` for each request and each change notification. */
 function openCounting(owners: Owners, count: () => void): CoordinationStore {

@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/timeout.js';
-import type { LockTicket } from '../../../../src/services/coordination/recipes/grant.js';
-import { LockHolders } from '../../../../src/services/coordination/recipes/holders.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+import { deferred } from '../../../../src/base/waiting/timeout.ts';
+import type { LockTicket } from '../../../../src/services/coordination/recipes/grant.ts';
+import { LockHolders } from '../../../../src/services/coordination/recipes/holders.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
 function setup(Holders = LockHolders) {
   const [clock, holders] = [new VirtualClock(1000), new Holders()];

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { IdBlocks, NodeNumbers } from '../../../../src/entries/coordination.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { MIN_RESTORED_INDEX } from '../../../../src/replication/log/restored-index.js';
-import { Owners } from '../owners.js';
+import { IdBlocks, NodeNumbers } from '../../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { MIN_RESTORED_INDEX } from '../../../../src/replication/log/restored-index.ts';
+import { Owners } from '../owners.ts';
 
 const unavailable = (): Promise<never> => Promise.reject(new QuorateError('unavailable', 'the network is down'));
 

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.js';
-import type { WatchEvent } from '../../../../src/entries/coordination.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { encoder } from '../../../../src/base/core/utf8.js';
-import { StoredEntry } from '../../../../src/services/coordination/entry.js';
-import { Instances } from '../../../../src/services/coordination/recipes/instances.js';
-import { createEndpointFeed } from '../../../../src/services/coordination/recipes/registry-endpoints.js';
-import { collect } from './collect.js';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import type { WatchEvent } from '../../../../src/entries/coordination.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { encoder } from '../../../../src/base/core/utf8.ts';
+import { StoredEntry } from '../../../../src/services/coordination/entry.ts';
+import { Instances } from '../../../../src/services/coordination/recipes/instances.ts';
+import { createEndpointFeed } from '../../../../src/services/coordination/recipes/registry-endpoints.ts';
+import { collect } from './collect.ts';
 
 const entry = (key: string, revision: bigint, fields?: object) =>
   new StoredEntry(key, encoder.encode(JSON.stringify({ address: 'a:1', version: key, ...fields })), revision);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import {
   Election,
   Mutex,
@@ -8,8 +8,8 @@ import {
   Semaphore,
   Tasks,
   type CoordinationStore,
-} from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
+} from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
 
 const ttlMs = 1000;
 

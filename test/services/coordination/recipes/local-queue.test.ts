@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Mutex, ReadWriteLock } from '../../../../src/entries/coordination.js';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { LocalLockQueue } from '../../../../src/services/coordination/recipes/local-queue.js';
-import { Owners } from '../owners.js';
+import { Mutex, ReadWriteLock } from '../../../../src/entries/coordination.ts';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { LocalLockQueue } from '../../../../src/services/coordination/recipes/local-queue.ts';
+import { Owners } from '../owners.ts';
 
 describe('lock waiters in the same process', () => {
   it('share a single queue entry in the store', async () => {

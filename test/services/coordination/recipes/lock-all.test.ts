@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { lockAll, Mutex, ReadWriteLock } from '../../../../src/entries/coordination.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { Owners } from '../owners.js';
+import { lockAll, Mutex, ReadWriteLock } from '../../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { Owners } from '../owners.ts';
 
 describe('lockAll', () => {
   it('does not deadlock when callers list the locks in different orders', async () => {

@@ -7,9 +7,9 @@ import {
   Tasks,
   unavailableError,
   type CoordinationStore,
-} from '../../../../src/entries/coordination.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { Owners } from '../owners.js';
+} from '../../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { Owners } from '../owners.ts';
 
 /**
  * Opens a store that loses the response to the first `put` of a key containing `part`. `meanwhile` decides whether that

@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { MemberRegistry, Registry, type RegisteredInstance } from '../../../../src/entries/coordination.js';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { Membership } from '../../../../src/entries/membership.js';
-import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../../src/entries/rpc.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { MemberRegistry, Registry, type RegisteredInstance } from '../../../../src/entries/coordination.ts';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { Membership } from '../../../../src/entries/membership.ts';
+import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../../src/entries/rpc.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 /** Members on a virtual clock, each with a registry. */
 class Fleet extends VirtualTime {

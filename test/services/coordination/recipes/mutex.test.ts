@@ -5,9 +5,9 @@ import {
   type EngineSession,
   type Grant,
   type StoreEngine,
-} from '../../../../src/entries/coordination.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { Owners } from '../owners.js';
+} from '../../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { Owners } from '../owners.ts';
 
 const unavailable = (): Promise<never> => Promise.reject(new QuorateError('unavailable', 'the network is down'));
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { NodeNumbers } from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
+import { NodeNumbers } from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
 
 describe('node numbers', () => {
   it('are unique and the lowest available when processes take them concurrently', async () => {

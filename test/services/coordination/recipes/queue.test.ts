@@ -8,9 +8,9 @@ import {
   Semaphore,
   type CoordinationStore,
   type Grant,
-} from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
-import { keysOf } from '../store-cases.js';
+} from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
+import { keysOf } from '../store-cases.ts';
 
 describe.each<[string, (store: CoordinationStore, name: string, ttlMs?: number) => Promise<Grant>]>([
   ['a mutex', (store, name, ttlMs = 3000) => new Mutex(store, name, { ttlMs }).lock()],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Fence, ReadWriteLock } from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
+import { Fence, ReadWriteLock } from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
 
 const open = (owners: Owners): ReadWriteLock => new ReadWriteLock(owners.open(), 'page');
 

@@ -6,22 +6,22 @@ import {
   Settings,
   Tasks,
   type CoordinationStore,
-} from '../../../../src/entries/coordination.js';
-import { connectConsul } from '../../../../src/entries/coordination/consul.js';
-import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
-import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
-import { connectRedis } from '../../../../src/entries/coordination/redis.js';
-import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.js';
-import { isThorough } from '../../../support/budget.js';
-import { startConsul } from '../../../support/servers/consul.js';
-import { startEtcd } from '../../../support/servers/etcd.js';
-import { FakeConsul } from '../../../support/servers/fake-consul.js';
-import { isInstalled, type EngineName } from '../../../support/servers/installed.js';
-import { startPostgres } from '../../../support/servers/postgres.js';
-import { startRedis } from '../../../support/servers/redis.js';
-import { startZooKeeper } from '../../../support/servers/zookeeper.js';
-import { until } from '../../../support/until.js';
-import { embeddedFixture } from '../embedded/store-fixture.js';
+} from '../../../../src/entries/coordination.ts';
+import { connectConsul } from '../../../../src/entries/coordination/consul.ts';
+import { connectEtcd } from '../../../../src/entries/coordination/etcd.ts';
+import { connectPostgres } from '../../../../src/entries/coordination/postgres.ts';
+import { connectRedis } from '../../../../src/entries/coordination/redis.ts';
+import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.ts';
+import { isThorough } from '../../../support/budget.ts';
+import { startConsul } from '../../../support/servers/consul.ts';
+import { startEtcd } from '../../../support/servers/etcd.ts';
+import { FakeConsul } from '../../../support/servers/fake-consul.ts';
+import { isInstalled, type EngineName } from '../../../support/servers/installed.ts';
+import { startPostgres } from '../../../support/servers/postgres.ts';
+import { startRedis } from '../../../support/servers/redis.ts';
+import { startZooKeeper } from '../../../support/servers/zookeeper.ts';
+import { until } from '../../../support/until.ts';
+import { embeddedFixture } from '../embedded/store-fixture.ts';
 
 interface EngineFixture {
   /** Opens a new client of the store. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Mutex, Registry, Settings, Tasks } from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
+import { Mutex, Registry, Settings, Tasks } from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
 
 describe('invalid calls', () => {
   it('a write rejects an unsupported guard, or conditions of the wrong type', async () => {

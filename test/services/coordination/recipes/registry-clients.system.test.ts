@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { RoundRobin, StaticRoundRobin } from '../../../../src/entries/balancer.js';
-import { followEndpoints } from '../../../../src/entries/balancer/layers.js';
-import { MemberRegistry, Registry, type ServiceRegistry } from '../../../../src/entries/coordination.js';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { balancedFetch, type BalancedFetchOptions } from '../../../../src/entries/http.js';
-import { reverseProxy } from '../../../../src/entries/http/node.js';
-import { Membership } from '../../../../src/entries/membership.js';
+import { RoundRobin, StaticRoundRobin } from '../../../../src/entries/balancer.ts';
+import { followEndpoints } from '../../../../src/entries/balancer/layers.ts';
+import { MemberRegistry, Registry, type ServiceRegistry } from '../../../../src/entries/coordination.ts';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { balancedFetch, type BalancedFetchOptions } from '../../../../src/entries/http.ts';
+import { reverseProxy } from '../../../../src/entries/http/node.ts';
+import { Membership } from '../../../../src/entries/membership.ts';
 import {
   defineService,
   implement,
@@ -17,12 +17,12 @@ import {
   rpcServer,
   type,
   type RpcClientOptions,
-} from '../../../../src/entries/rpc.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
-import { fakeFetch } from '../../../traffic/http/fake-fetch.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { Owners } from '../owners.js';
+} from '../../../../src/entries/rpc.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { openTcpTransport } from '../../../../src/entries/transport/tcp.ts';
+import { fakeFetch } from '../../../traffic/http/fake-fetch.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { Owners } from '../owners.ts';
 
 const names = defineService('names', { who: method({ output: type<string>() }) });
 const BAD_ADDRESS = '127.0.0.1:undefined';

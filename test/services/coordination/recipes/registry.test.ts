@@ -1,12 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { LeastOutstanding } from '../../../../src/entries/balancer.js';
-import { followEndpoints } from '../../../../src/entries/balancer/layers.js';
-import { memoryStore, Registry, unavailableError } from '../../../../src/entries/coordination.js';
-import type { Endpoint } from '../../../../src/entries/health.js';
-import { createStore } from '../../../../src/services/coordination/create-store.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { Owners } from '../owners.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { LeastOutstanding } from '../../../../src/entries/balancer.ts';
+import { followEndpoints } from '../../../../src/entries/balancer/layers.ts';
+import { memoryStore, Registry, unavailableError } from '../../../../src/entries/coordination.ts';
+import type { Endpoint } from '../../../../src/entries/health.ts';
+import { createStore } from '../../../../src/services/coordination/create-store.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { Owners } from '../owners.ts';
 
 /** Consumes `source` in the background, into the returned array. */
 function collect<List>(source: AsyncIterable<List>): List[] {

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Semaphore } from '../../../../src/entries/coordination.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { Owners } from '../owners.js';
+import { Semaphore } from '../../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { Owners } from '../owners.ts';
 
 describe('a semaphore', () => {
   it('grants at most `permits` permits at a time, in request order', async () => {

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { MemberRegistry, Registry, type ServiceRegistry } from '../../../../src/entries/coordination.js';
-import { Membership } from '../../../../src/entries/membership.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { Owners } from '../owners.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { MemberRegistry, Registry, type ServiceRegistry } from '../../../../src/entries/coordination.ts';
+import { Membership } from '../../../../src/entries/membership.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { Owners } from '../owners.ts';
 
 /** The registries of two processes. */
 interface Pair {

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { Settings, type SettingsCache } from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
+import { Settings, type SettingsCache } from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
 
 const OLD = JSON.stringify({ version: 1, value: 'old', changedAt: 0, note: '' });
 

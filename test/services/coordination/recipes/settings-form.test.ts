@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { memoryStore, Settings } from '../../../../src/entries/coordination.js';
+import { memoryStore, Settings } from '../../../../src/entries/coordination.ts';
 
 let generated = 0;
 const salt = z.number().default(() => ++generated);

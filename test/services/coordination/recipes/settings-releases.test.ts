@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { memoryStore, Settings } from '../../../../src/entries/coordination.js';
+import { memoryStore, Settings } from '../../../../src/entries/coordination.ts';
 
 it('invalid settings from a newer release are reported once, and the last valid or cached value stays in use', async () => {
   const [store, onError] = [memoryStore(), vi.fn()];

@@ -5,9 +5,9 @@ import {
   type CoordinationStore,
   type SettingsOptions,
   type SettingsVersion,
-} from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
-import { collect } from './collect.js';
+} from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
+import { collect } from './collect.ts';
 
 interface Shop {
   readonly limit: number;

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.js';
-import { Mutex, Semaphore, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { awaitSession, useSession } from '../../../../src/services/coordination/recipes/shared-session.js';
-import { Owners } from '../owners.js';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import { Mutex, Semaphore, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { awaitSession, useSession } from '../../../../src/services/coordination/recipes/shared-session.ts';
+import { Owners } from '../owners.ts';
 
 it.each([
   ['before', 500, 1],

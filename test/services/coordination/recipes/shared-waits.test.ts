@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { lockAll, Mutex, Semaphore, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
+import { lockAll, Mutex, Semaphore, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
 
 type Take = (store: CoordinationStore) => Promise<{ release(): Promise<void> }>;
 

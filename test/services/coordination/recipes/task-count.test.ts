@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Tasks } from '../../../../src/entries/coordination.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { Owners } from '../owners.js';
+import { Tasks } from '../../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { Owners } from '../owners.ts';
 
 it('`maxTasks` is enforced even without permission to count keys', async () => {
   const store = new Owners().open({ count: () => Promise.reject(new QuorateError('unauthorized', 'no counting')) });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Tasks } from '../../../../src/entries/coordination.js';
-import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.js';
-import { Owners } from '../owners.js';
+import { Tasks } from '../../../../src/entries/coordination.ts';
+import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.ts';
+import { Owners } from '../owners.ts';
 
 describe('a task', () => {
   const fail = (): Promise<never> => Promise.reject(new Error('no'));

@@ -5,11 +5,11 @@ import {
   type CoordinationStore,
   type Task,
   type TasksOptions,
-} from '../../../../src/entries/coordination.js';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { seedsFor } from '../../../support/budget.js';
-import { Owners } from '../owners.js';
-import { SimulatedProcess } from '../simulated-process.js';
+} from '../../../../src/entries/coordination.ts';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { seedsFor } from '../../../support/budget.ts';
+import { Owners } from '../owners.ts';
+import { SimulatedProcess } from '../simulated-process.ts';
 
 export const open = (store: CoordinationStore, options: TasksOptions = {}): Tasks =>
   new Tasks(store, 'jobs', { ttlMs: 1000, random: seededRandom(1), ...options });

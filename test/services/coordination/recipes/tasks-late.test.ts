@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { memoryStore, Tasks } from '../../../../src/entries/coordination.js';
-import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { memoryStore, Tasks } from '../../../../src/entries/coordination.ts';
+import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 it('a worker resumes the tasks of a dead worker whose clock was a day ahead', async () => {
   const time = new VirtualTime();

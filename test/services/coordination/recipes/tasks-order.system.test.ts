@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { Tasks, type CoordinationStore, type Task } from '../../../../src/entries/coordination.js';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { FIRST_SEED } from '../../../support/budget.js';
-import { Owners } from '../owners.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { Tasks, type CoordinationStore, type Task } from '../../../../src/entries/coordination.ts';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { FIRST_SEED } from '../../../support/budget.ts';
+import { Owners } from '../owners.ts';
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n);
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { Tasks, type CoordinationStore, type Task } from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { Tasks, type CoordinationStore, type Task } from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
 
 /** A task handler that returns a scalar input unchanged, and splits an array into parts. */
 async function splitAndGather(task: Task): Promise<unknown> {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { ReminderBuffer } from '../../../../src/services/coordination/recipes/tasks/reminder-buffer.js';
-import { TaskQuota } from '../../../../src/services/coordination/recipes/tasks/quota.js';
-import { PositionAllocator } from '../../../../src/services/coordination/recipes/tasks/positions.js';
-import { Owners } from '../owners.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { ReminderBuffer } from '../../../../src/services/coordination/recipes/tasks/reminder-buffer.ts';
+import { TaskQuota } from '../../../../src/services/coordination/recipes/tasks/quota.ts';
+import { PositionAllocator } from '../../../../src/services/coordination/recipes/tasks/positions.ts';
+import { Owners } from '../owners.ts';
 
 const { signal } = new AbortController();
 

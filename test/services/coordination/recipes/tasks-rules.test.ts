@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Tasks } from '../../../../src/entries/coordination.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import type { TaskRecord } from '../../../../src/services/coordination/recipes/tasks/record.js';
-import { TaskRules } from '../../../../src/services/coordination/recipes/tasks/rules.js';
-import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.js';
-import { Owners } from '../owners.js';
-import { forever, work } from './tasks-fixtures.js';
+import { Tasks } from '../../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import type { TaskRecord } from '../../../../src/services/coordination/recipes/tasks/record.ts';
+import { TaskRules } from '../../../../src/services/coordination/recipes/tasks/rules.ts';
+import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.ts';
+import { Owners } from '../owners.ts';
+import { forever, work } from './tasks-fixtures.ts';
 
 const { signal } = new AbortController();
 

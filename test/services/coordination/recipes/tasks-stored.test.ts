@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { Tasks, type Task } from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
+import { Tasks, type Task } from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
 
 /** Five tasks with the input `[n, [1, 2]]`: one done, two with unfinished subtasks, one delayed and one waiting. */
 const stored = JSON.parse(readFileSync(new URL('tasks-stored.json', import.meta.url), 'utf8')) as {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { TaskRecord } from '../../../../src/services/coordination/recipes/tasks/record.js';
-import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.js';
-import { Owners } from '../owners.js';
+import type { TaskRecord } from '../../../../src/services/coordination/recipes/tasks/record.ts';
+import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.ts';
+import { Owners } from '../owners.ts';
 
 const { signal } = new AbortController();
 const record: TaskRecord = { id: 'a', input: null, state: 'waiting', attempts: 0, due: 70 };

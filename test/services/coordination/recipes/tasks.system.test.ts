@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { unavailableError, type Task } from '../../../../src/entries/coordination.js';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { Owners } from '../owners.js';
-import { checkDyingWorkers, forever, open, work } from './tasks-fixtures.js';
+import { unavailableError, type Task } from '../../../../src/entries/coordination.ts';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { Owners } from '../owners.ts';
+import { checkDyingWorkers, forever, open, work } from './tasks-fixtures.ts';
 
 describe('tasks on an unreliable store', () => {
   it('all complete and leave no keys when workers crash (with guards)', () => checkDyingWorkers(true));

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { Fence, type Fenced, type Task } from '../../../../src/entries/coordination.js';
-import { reasonOf, seededRandom } from '../../../../src/entries/core.js';
-import { skewedClock, YEAR_MS } from '../../../support/skewed-clock.js';
-import { Owners } from '../owners.js';
-import { forever, open, work } from './tasks-fixtures.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { Fence, type Fenced, type Task } from '../../../../src/entries/coordination.ts';
+import { reasonOf, seededRandom } from '../../../../src/entries/core.ts';
+import { skewedClock, YEAR_MS } from '../../../support/skewed-clock.ts';
+import { Owners } from '../owners.ts';
+import { forever, open, work } from './tasks-fixtures.ts';
 
 describe('tasks', () => {
   it('are run by a worker, which stores their result', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Election, Mutex, Semaphore, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { Owners } from '../owners.js';
+import { Election, Mutex, Semaphore, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { Owners } from '../owners.ts';
 
 function* steps(): Generator<number> {
   yield 1;

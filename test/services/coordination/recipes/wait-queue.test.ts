@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { forwardLastError } from '../../../../src/base/waiting/index.js';
-import { WaitQueue, type Waiter } from '../../../../src/services/coordination/recipes/wait-queue.js';
+import { forwardLastError } from '../../../../src/base/waiting/index.ts';
+import { WaitQueue, type Waiter } from '../../../../src/services/coordination/recipes/wait-queue.ts';
 
 it('a call that gives up is rejected and removed before the owner of the queue is told', () => {
   const [controller, reject, sizes] = [new AbortController(), vi.fn(), [] as number[]];

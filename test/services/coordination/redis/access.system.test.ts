@@ -1,11 +1,11 @@
 import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { connectRedis } from '../../../../src/entries/coordination/redis.js';
-import { runCommand } from '../../../../src/tools/cli/run.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis } from '../../../support/servers/redis.js';
-import { writeTlsFiles } from '../../../support/servers/tls-files.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
+import { connectRedis } from '../../../../src/entries/coordination/redis.ts';
+import { runCommand } from '../../../../src/tools/cli/run.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startRedis } from '../../../support/servers/redis.ts';
+import { writeTlsFiles } from '../../../support/servers/tls-files.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
 
 async function start(...config: readonly string[]) {
   const server = await startRedis(...config);

@@ -1,11 +1,11 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { parseRedisAddress } from '../../../../src/io/redis/address.js';
-import type { RedisClient } from '../../../../src/io/redis/connection.js';
-import { RedisEngine } from '../../../../src/services/coordination/redis/engine.js';
-import { redisError } from '../../../../src/io/redis/errors.js';
-import { Sentinels } from '../../../../src/io/redis/sentinels.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { parseRedisAddress } from '../../../../src/io/redis/address.ts';
+import type { RedisClient } from '../../../../src/io/redis/connection.ts';
+import { RedisEngine } from '../../../../src/services/coordination/redis/engine.ts';
+import { redisError } from '../../../../src/io/redis/errors.ts';
+import { Sentinels } from '../../../../src/io/redis/sentinels.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 const CLUSTER = 'redis+cluster://a:1';
 const SENTINELS = 'redis+sentinel://s1,s2,s3/main';

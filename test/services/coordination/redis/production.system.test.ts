@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { connectRedis } from '../../../../src/entries/coordination/redis.js';
-import type { Clock } from '../../../../src/entries/core.js';
-import { isThorough } from '../../../support/budget.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis, startRedisCluster, startSentinels, untilReplicated } from '../../../support/servers/redis.js';
-import type { RedisServer } from '../../../support/servers/redis.js';
-import { until } from '../../../support/until.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { hasClusters, selectProductionCases } from '../production.js';
+import { connectRedis } from '../../../../src/entries/coordination/redis.ts';
+import type { Clock } from '../../../../src/entries/core.ts';
+import { isThorough } from '../../../support/budget.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startRedis, startRedisCluster, startSentinels, untilReplicated } from '../../../support/servers/redis.ts';
+import type { RedisServer } from '../../../support/servers/redis.ts';
+import { until } from '../../../support/until.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { hasClusters, selectProductionCases } from '../production.ts';
 
 /** The ACL permissions listed in the guide, except the optional ones. */
 const PERMISSIONS =

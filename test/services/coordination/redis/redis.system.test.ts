@@ -1,15 +1,15 @@
 import { inspect } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import { connectRedis, type RedisOptions } from '../../../../src/entries/coordination/redis.js';
-import type { Clock } from '../../../../src/entries/core.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis } from '../../../support/servers/redis.js';
-import { until } from '../../../support/until.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { testFaults } from '../faults.js';
-import { allStoreCases } from '../store-cases.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import { connectRedis, type RedisOptions } from '../../../../src/entries/coordination/redis.ts';
+import type { Clock } from '../../../../src/entries/core.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startRedis } from '../../../support/servers/redis.ts';
+import { until } from '../../../support/until.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { testFaults } from '../faults.ts';
+import { allStoreCases } from '../store-cases.ts';
 
 describe.runIf(isInstalled('redis'))('a store on Redis', () => {
   let server: Awaited<ReturnType<typeof startRedis>>;

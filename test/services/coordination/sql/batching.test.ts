@@ -1,12 +1,12 @@
 import Sqlite from 'libsql';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { sqliteDatabase } from '../../../../src/entries/sql.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { markAsMaintenance, isMaintenance } from '../../../../src/io/client/engine-calls.js';
-import { SqlStoreEngine } from '../../../../src/services/coordination/sql/engine.js';
-import { sendBatch } from '../../../../src/services/coordination/sql/send-batch.js';
-import { QuorateError } from '../../../../src/entries/core.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { sqliteDatabase } from '../../../../src/entries/sql.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { markAsMaintenance, isMaintenance } from '../../../../src/io/client/engine-calls.ts';
+import { SqlStoreEngine } from '../../../../src/services/coordination/sql/engine.ts';
+import { sendBatch } from '../../../../src/services/coordination/sql/send-batch.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
 
 function open() {
   const handle = new Sqlite(':memory:');

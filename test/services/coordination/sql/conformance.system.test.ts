@@ -1,9 +1,9 @@
 import { it } from 'vitest';
-import { sqlStore } from '../../../../src/entries/coordination/sql.js';
-import { type StoreSetup } from '../../../../src/entries/testing.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { onEachDatabase } from '../../transaction/databases.js';
-import { allStoreCases } from '../store-cases.js';
+import { sqlStore } from '../../../../src/entries/coordination/sql.ts';
+import { type StoreSetup } from '../../../../src/entries/testing.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { onEachDatabase } from '../../transaction/databases.ts';
+import { allStoreCases } from '../store-cases.ts';
 
 let places = 0;
 

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { sqlStore, type SqlStore } from '../../../../src/entries/coordination/sql.js';
-import { onSqlite } from '../../transaction/databases.js';
+import { sqlStore, type SqlStore } from '../../../../src/entries/coordination/sql.ts';
+import { onSqlite } from '../../transaction/databases.ts';
 
 const calls = {
   read: (store: SqlStore) => store.get('a'),

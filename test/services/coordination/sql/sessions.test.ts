@@ -1,8 +1,8 @@
 import Sqlite from 'libsql';
 import { expect, it, onTestFinished } from 'vitest';
-import { sqliteDatabase } from '../../../../src/entries/sql.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { SqlStoreEngine } from '../../../../src/services/coordination/sql/engine.js';
+import { sqliteDatabase } from '../../../../src/entries/sql.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { SqlStoreEngine } from '../../../../src/services/coordination/sql/engine.ts';
 
 const HOUR_MS = 3_600_000;
 const { signal } = new AbortController();

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { StoreTables } from '../../../../src/services/coordination/sql/tables.js';
+import { StoreTables } from '../../../../src/services/coordination/sql/tables.ts';
 
 it.each([true, false])(
   'on PostgreSQL, `renew` uses one statement and returns whether the session is alive: %s',

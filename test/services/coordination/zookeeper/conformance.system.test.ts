@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startZooKeeper } from '../../../support/servers/zookeeper.js';
-import { allStoreCases } from '../store-cases.js';
+import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startZooKeeper } from '../../../support/servers/zookeeper.ts';
+import { allStoreCases } from '../store-cases.ts';
 
 describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   let server: Awaited<ReturnType<typeof startZooKeeper>>;

@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { TimeoutError } from '../../../../src/base/core/errors.js';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Connection } from '../../../../src/services/coordination/zookeeper/connection.js';
+import { TimeoutError } from '../../../../src/base/core/errors.ts';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { Connection } from '../../../../src/services/coordination/zookeeper/connection.ts';
 
 const { signal } = new AbortController();
 const State = { SYNC_CONNECTED: {}, EXPIRED: {}, AUTH_FAILED: {} };

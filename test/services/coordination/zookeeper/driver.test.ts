@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { adaptDriver } from '../../../../src/services/coordination/zookeeper/driver.js';
+import { adaptDriver } from '../../../../src/services/coordination/zookeeper/driver.ts';
 
 /** Creates a mock driver that is connected to a server that never responds. */
 async function open(hasSession: boolean) {

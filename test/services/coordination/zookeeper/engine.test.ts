@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.js';
-import { ZnodePaths } from '../../../../src/services/coordination/zookeeper/paths.js';
-import { FakeZooKeeper } from '../../../support/servers/fake-zookeeper.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
-import { onFakeZooKeeper } from '../on-mocks.js';
-import { keysOf } from '../store-cases.js';
+import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.ts';
+import { ZnodePaths } from '../../../../src/services/coordination/zookeeper/paths.ts';
+import { FakeZooKeeper } from '../../../support/servers/fake-zookeeper.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
+import { onFakeZooKeeper } from '../on-mocks.ts';
+import { keysOf } from '../store-cases.ts';
 
 async function open() {
   const time = new VirtualTime();

@@ -1,17 +1,17 @@
 import { rm } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { CoordinationStore } from '../../../../src/entries/coordination.js';
-import { connectZooKeeper, type ZooKeeperOptions } from '../../../../src/entries/coordination/zookeeper.js';
-import { systemClock, type Clock } from '../../../../src/entries/core.js';
-import { createStore } from '../../../../src/services/coordination/create-store.js';
-import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.js';
-import { loadZooKeeper, type ZooKeeperPackage } from '../../../../src/services/coordination/zookeeper/load.js';
-import { ZnodePaths } from '../../../../src/services/coordination/zookeeper/paths.js';
-import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
-import { Relay } from '../../../support/relay.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startZooKeeper } from '../../../support/servers/zookeeper.js';
-import { until } from '../../../support/until.js';
+import type { CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { connectZooKeeper, type ZooKeeperOptions } from '../../../../src/entries/coordination/zookeeper.ts';
+import { systemClock, type Clock } from '../../../../src/entries/core.ts';
+import { createStore } from '../../../../src/services/coordination/create-store.ts';
+import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.ts';
+import { loadZooKeeper, type ZooKeeperPackage } from '../../../../src/services/coordination/zookeeper/load.ts';
+import { ZnodePaths } from '../../../../src/services/coordination/zookeeper/paths.ts';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.ts';
+import { Relay } from '../../../support/relay.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startZooKeeper } from '../../../support/servers/zookeeper.ts';
+import { until } from '../../../support/until.ts';
 
 describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   let server: Awaited<ReturnType<typeof startZooKeeper>>;

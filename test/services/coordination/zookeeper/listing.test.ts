@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { listEntries } from '../../../../src/services/coordination/zookeeper/listing.js';
-import { ZnodePaths } from '../../../../src/services/coordination/zookeeper/paths.js';
+import { listEntries } from '../../../../src/services/coordination/zookeeper/listing.ts';
+import { ZnodePaths } from '../../../../src/services/coordination/zookeeper/paths.ts';
 
 const statAt = (revision: number) => ({ mzxid: Buffer.of(0, 0, 0, 0, 0, 0, 0, revision) }) as never;
 

@@ -1,12 +1,12 @@
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.js';
-import { Connection } from '../../../../src/services/coordination/zookeeper/connection.js';
-import { loadZooKeeper } from '../../../../src/services/coordination/zookeeper/load.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startZooKeeper, type ZooKeeper } from '../../../support/servers/zookeeper.js';
-import { renewalClock } from '../renewal-clock.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.ts';
+import { Connection } from '../../../../src/services/coordination/zookeeper/connection.ts';
+import { loadZooKeeper } from '../../../../src/services/coordination/zookeeper/load.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startZooKeeper, type ZooKeeper } from '../../../support/servers/zookeeper.ts';
+import { renewalClock } from '../renewal-clock.ts';
 
 describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   let server: ZooKeeper;

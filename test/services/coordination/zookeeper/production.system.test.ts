@@ -1,19 +1,19 @@
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.js';
-import { connectZooKeeper, type ZooKeeperOptions } from '../../../../src/entries/coordination/zookeeper.js';
-import { systemClock, type Clock } from '../../../../src/entries/core.js';
-import { type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.js';
-import { loadZooKeeper, type Client } from '../../../../src/services/coordination/zookeeper/load.js';
-import { runCommand } from '../../../../src/tools/cli/run.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startZooKeeper, startZooKeeperCluster, statusOf } from '../../../support/servers/zookeeper.js';
-import type { ZooKeeper, ZooKeeperCluster } from '../../../support/servers/zookeeper.js';
-import { Authority } from '../../../io/transport/certificates.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
-import { until } from '../../../support/until.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { hasClusters, selectProductionCases } from '../production.js';
+import { Mutex } from '../../../../src/entries/coordination.ts';
+import { connectZooKeeper, type ZooKeeperOptions } from '../../../../src/entries/coordination/zookeeper.ts';
+import { systemClock, type Clock } from '../../../../src/entries/core.ts';
+import { type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.ts';
+import { loadZooKeeper, type Client } from '../../../../src/services/coordination/zookeeper/load.ts';
+import { runCommand } from '../../../../src/tools/cli/run.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startZooKeeper, startZooKeeperCluster, statusOf } from '../../../support/servers/zookeeper.ts';
+import type { ZooKeeper, ZooKeeperCluster } from '../../../support/servers/zookeeper.ts';
+import { Authority } from '../../../io/transport/certificates.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { until } from '../../../support/until.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { hasClusters, selectProductionCases } from '../production.ts';
 
 const addressOf = (...servers: readonly ZooKeeper[]): string => servers.map(({ port }) => `127.0.0.1:${port}`).join();
 

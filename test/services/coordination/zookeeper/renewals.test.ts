@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Renewals } from '../../../../src/services/coordination/zookeeper/renewals.js';
+import { Renewals } from '../../../../src/services/coordination/zookeeper/renewals.ts';
 
 /** Returns `countedAt` after the given renewals of an 8 s session that was opened at time 0. */
 function countedAfter(...times: readonly (readonly [sentAt: number, answeredAt: number])[]): number {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { claimOf, newJob, newJobs } from './job-builders.js';
-import { open } from './open.js';
+import { claimOf, newJob, newJobs } from './job-builders.ts';
+import { open } from './open.ts';
 
 describe('the embedded engine', () => {
   it('defers at most 1,000 rate-limited jobs per claim, and continues in the next claim', async () => {

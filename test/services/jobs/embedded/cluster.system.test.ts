@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.js';
-import { Jobs } from '../../../../src/entries/jobs.js';
-import { openTestCluster, openTestState } from '../../../../src/entries/state/testing.js';
-import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
-import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
-import { budget, seedsFor } from '../../../support/budget.js';
-import { claimOf, newJob } from './job-builders.js';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import { Jobs } from '../../../../src/entries/jobs.ts';
+import { openTestCluster, openTestState } from '../../../../src/entries/state/testing.ts';
+import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.ts';
+import { jobsState } from '../../../../src/services/jobs/embedded/state.ts';
+import { budget, seedsFor } from '../../../support/budget.ts';
+import { claimOf, newJob } from './job-builders.ts';
 
 it.each(seedsFor(1, 10))(
   'loses no job and keeps each key in order through crashes and partitions: seed %d',

@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { openJobsClient, openJobsReplica } from '../../../../src/entries/jobs/embedded.js';
-import { openReplica } from '../../../../src/entries/state.js';
-import { openTestState } from '../../../../src/entries/state/testing.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
-import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
-import { drive } from '../drive.js';
-import { claimOf, newJob, newJobs } from './job-builders.js';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { openJobsClient, openJobsReplica } from '../../../../src/entries/jobs/embedded.ts';
+import { openReplica } from '../../../../src/entries/state.ts';
+import { openTestState } from '../../../../src/entries/state/testing.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.ts';
+import { jobsState } from '../../../../src/services/jobs/embedded/state.ts';
+import { drive } from '../drive.ts';
+import { claimOf, newJob, newJobs } from './job-builders.ts';
 
 it.each(['log', 'snapshot'])(
   'the embedded engine keeps leases, key order and delays after a restart from the %s',

@@ -1,6 +1,6 @@
-import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
-import { jobEngineCases, VirtualClock, type ConformanceCase } from '../../../../src/entries/testing.js';
-import { drive } from '../drive.js';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
+import { jobEngineCases, VirtualClock, type ConformanceCase } from '../../../../src/entries/testing.ts';
+import { drive } from '../drive.ts';
 
 export const isLarge = ({ name }: ConformanceCase): boolean => /1,000|MiB/.test(name);
 

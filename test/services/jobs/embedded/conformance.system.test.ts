@@ -1,5 +1,5 @@
 import { describe } from 'vitest';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { casesInMemory, isLarge } from './conformance-fixtures.js';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { casesInMemory, isLarge } from './conformance-fixtures.ts';
 
 describe('memoryJobs at large sizes', () => runCases(casesInMemory().filter(isLarge)));

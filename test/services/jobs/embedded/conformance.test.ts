@@ -1,9 +1,9 @@
 import { describe, it } from 'vitest';
-import { budget } from '../../../support/budget.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { compareWithModel } from '../model-comparison.js';
-import { open } from './open.js';
-import { casesInMemory, isLarge } from './conformance-fixtures.js';
+import { budget } from '../../../support/budget.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { compareWithModel } from '../model-comparison.ts';
+import { open } from './open.ts';
+import { casesInMemory, isLarge } from './conformance-fixtures.ts';
 
 describe('memoryJobs', () => {
   runCases(casesInMemory().filter((one) => !isLarge(one)));

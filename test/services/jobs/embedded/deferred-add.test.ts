@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
-import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
-import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
-import { claimOf, newJob } from './job-builders.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.ts';
+import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.ts';
+import { jobsState } from '../../../../src/services/jobs/embedded/state.ts';
+import { claimOf, newJob } from './job-builders.ts';
 
 /** Opens an engine that defers adds as a cluster member does, with two idle workers that never claim again. */
 async function open() {

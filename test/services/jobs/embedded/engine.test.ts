@@ -1,13 +1,13 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { unknownFunction } from '../../../../src/replication/state/command.js';
-import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
-import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
-import { outcomesOf } from '../../../../src/services/jobs/embedded/read.js';
-import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
-import { unavailable } from '../world.js';
-import { claimOf, newJobs } from './job-builders.js';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { unknownFunction } from '../../../../src/replication/state/command.ts';
+import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.ts';
+import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.ts';
+import { outcomesOf } from '../../../../src/services/jobs/embedded/read.ts';
+import { jobsState } from '../../../../src/services/jobs/embedded/state.ts';
+import { unavailable } from '../world.ts';
+import { claimOf, newJobs } from './job-builders.ts';
 
 /** Creates an engine with three jobs that together exceed the size limit for command results. */
 async function open() {

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
-import { range, World } from '../world.js';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
+import { range, World } from '../world.ts';
 
 const FULL = { code: 'queue-full' };
 

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { historyOf, oldestCancelled } from '../../../../src/services/jobs/embedded/history.js';
+import { historyOf, oldestCancelled } from '../../../../src/services/jobs/embedded/history.ts';
 import {
   indexKey,
   sortableInt,
   type QueueStats,
   type ReadableState,
-} from '../../../../src/services/jobs/embedded/rows.js';
-import { CANCELLED_OUTCOME } from '../../../../src/services/jobs/engine.js';
+} from '../../../../src/services/jobs/embedded/rows.ts';
+import { CANCELLED_OUTCOME } from '../../../../src/services/jobs/engine.ts';
 
 const history = { since: 1, jobs: 5, finished: 9, uncountedDone: 1, uncountedDead: 0, doneBytes: 7, cancelledBytes: 8 };
 const stats = { history, done: 3, dead: 2, finished: 9 } as QueueStats;

@@ -1,4 +1,4 @@
-import type { Claim, NewJob } from '../../../../src/entries/jobs.js';
+import type { Claim, NewJob } from '../../../../src/entries/jobs.ts';
 
 export function newJob(id: string, more: Partial<NewJob> = {}): NewJob {
   const times = { delayMs: 0, runAt: 0 };

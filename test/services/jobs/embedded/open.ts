@@ -1,7 +1,7 @@
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
-import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
-import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.ts';
+import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.ts';
+import { jobsState } from '../../../../src/services/jobs/embedded/state.ts';
 
 /** Creates an in-memory engine, and returns it with its state and clock. */
 export function open(maxBytes = 2 ** 30) {

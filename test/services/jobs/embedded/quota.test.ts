@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { Claim } from '../../../../src/entries/jobs.js';
-import { unwrapResult } from '../../../../src/replication/state/call-result.js';
-import type { Usage } from '../../../../src/replication/state/capacity.js';
-import { CANCELLED_OUTCOME } from '../../../../src/services/jobs/engine.js';
-import { claimOf, newJob, newJobs } from './job-builders.js';
-import { open } from './open.js';
+import type { Claim } from '../../../../src/entries/jobs.ts';
+import { unwrapResult } from '../../../../src/replication/state/call-result.ts';
+import type { Usage } from '../../../../src/replication/state/capacity.ts';
+import { CANCELLED_OUTCOME } from '../../../../src/services/jobs/engine.ts';
+import { claimOf, newJob, newJobs } from './job-builders.ts';
+import { open } from './open.ts';
 
 /** The size of a job with a one-letter id and no payload. */
 const JOB_BYTES = 301;

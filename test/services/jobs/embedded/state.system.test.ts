@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import type { KeyOrderedMap } from '../../../../src/replication/state/collections/ordered-map.js';
-import { claimOf, newJob, newJobs } from './job-builders.js';
-import { open } from './open.js';
+import type { KeyOrderedMap } from '../../../../src/replication/state/collections/ordered-map.ts';
+import { claimOf, newJob, newJobs } from './job-builders.ts';
+import { open } from './open.ts';
 
 it.each([
   ['ready', () => ({})],

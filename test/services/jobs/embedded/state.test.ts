@@ -1,15 +1,15 @@
 import { describe, expect, it, vi } from 'vitest';
-import { nextRandom, seedRandom } from '../../../../src/base/core/random.js';
-import type { JobEngine, JobLimits, Settlement } from '../../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { indexAfterRestore } from '../../../../src/replication/log/restored-index.js';
-import { isEmpty } from '../../../../src/replication/state/store.js';
-import { budget, seedsFor } from '../../../support/budget.js';
-import { KEPT_WHEN_FULL, keptWhenFull } from '../full-engine.js';
-import { ModelEngine } from '../model-engine.js';
-import { claimOf, newJob, newJobs } from './job-builders.js';
-import { open } from './open.js';
+import { nextRandom, seedRandom } from '../../../../src/base/core/random.ts';
+import type { JobEngine, JobLimits, Settlement } from '../../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { indexAfterRestore } from '../../../../src/replication/log/restored-index.ts';
+import { isEmpty } from '../../../../src/replication/state/store.ts';
+import { budget, seedsFor } from '../../../support/budget.ts';
+import { KEPT_WHEN_FULL, keptWhenFull } from '../full-engine.ts';
+import { ModelEngine } from '../model-engine.ts';
+import { claimOf, newJob, newJobs } from './job-builders.ts';
+import { open } from './open.ts';
 
 it('`memoryJobs` runs a delayed job on a virtual clock', async () => {
   const [clock, handler] = [new VirtualClock(), vi.fn()];

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { inspect } from '../../../../src/entries/inspect.js';
-import type { MemberJobs } from '../../../../src/entries/jobs/embedded.js';
-import { connectJobs, openJobs } from '../../../../src/entries/jobs/node.js';
-import { jobEngineCases } from '../../../../src/entries/testing.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
-import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
+import { inspect } from '../../../../src/entries/inspect.ts';
+import type { MemberJobs } from '../../../../src/entries/jobs/embedded.ts';
+import { connectJobs, openJobs } from '../../../../src/entries/jobs/node.ts';
+import { jobEngineCases } from '../../../../src/entries/testing.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-jobs-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -1,8 +1,8 @@
 import { describe, onTestFinished } from 'vitest';
 import { connectRedisJobs } from 'quorate/jobs/redis';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis } from '../../../support/servers/redis.js';
-import { browseCases } from '../browse-cases.js';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startRedis } from '../../../support/servers/redis.ts';
+import { browseCases } from '../browse-cases.ts';
 
 describe.runIf(isInstalled('redis'))('the Redis engine', () =>
   browseCases(async () => {

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { systemClock } from '../../../../src/base/core/system.js';
-import type { NewJob } from '../../../../src/entries/jobs.js';
-import { connectRedisJobs } from '../../../../src/entries/jobs/redis.js';
-import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis } from '../../../support/servers/redis.js';
+import { systemClock } from '../../../../src/base/core/system.ts';
+import type { NewJob } from '../../../../src/entries/jobs.ts';
+import { connectRedisJobs } from '../../../../src/entries/jobs/redis.ts';
+import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startRedis } from '../../../support/servers/redis.ts';
 
 describe.runIf(isInstalled('redis'))('retrying a dead child on Redis', () => {
   let fixture: JobFixture;

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { RedisJobEngine } from '../../../../src/services/jobs/redis/engine.js';
-import { mockScript } from '../../engine-client/mocked-script.js';
+import { RedisJobEngine } from '../../../../src/services/jobs/redis/engine.ts';
+import { mockScript } from '../../engine-client/mocked-script.ts';
 
 function open() {
   const script = mockScript();

@@ -1,5 +1,5 @@
 // Adds a job, waits for its result, and exits without closing the connections.
-import { connectRedisJobs } from '../../../../src/entries/jobs/redis.js';
+import { connectRedisJobs } from '../../../../src/entries/jobs/redis.ts';
 
 const jobs = await connectRedisJobs({ url: process.argv[2]! });
 const queue = jobs.queue<number, number>('q');

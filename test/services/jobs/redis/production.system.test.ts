@@ -1,16 +1,16 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import type { Claim, Jobs, JobLimits } from '../../../../src/entries/jobs.js';
-import { connectRedisJobs, type RedisJobsOptions } from '../../../../src/entries/jobs/redis.js';
-import { isThorough } from '../../../support/budget.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis, startRedisCluster, startSentinels, untilReplicated } from '../../../support/servers/redis.js';
-import { writeTlsFiles } from '../../../support/servers/tls-files.js';
-import { bundledForTests } from '../../../e2e/process/bundle.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
-import { until } from '../../../support/until.js';
-import { KEPT_WHEN_FULL, keptWhenFull } from '../full-engine.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import type { Claim, Jobs, JobLimits } from '../../../../src/entries/jobs.ts';
+import { connectRedisJobs, type RedisJobsOptions } from '../../../../src/entries/jobs/redis.ts';
+import { isThorough } from '../../../support/budget.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startRedis, startRedisCluster, startSentinels, untilReplicated } from '../../../support/servers/redis.ts';
+import { writeTlsFiles } from '../../../support/servers/tls-files.ts';
+import { bundledForTests } from '../../../e2e/process/bundle.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { until } from '../../../support/until.ts';
+import { KEPT_WHEN_FULL, keptWhenFull } from '../full-engine.ts';
 
 const HOUR = 3_600_000;
 const program = bundledForTests(['test/services/jobs/redis/one-job.ts']);

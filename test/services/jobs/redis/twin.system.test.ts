@@ -1,9 +1,9 @@
 import { it, onTestFinished } from 'vitest';
-import { connectRedisJobs } from '../../../../src/entries/jobs/redis.js';
-import { budget } from '../../../support/budget.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis } from '../../../support/servers/redis.js';
-import { compareWithModel } from '../model-comparison.js';
+import { connectRedisJobs } from '../../../../src/entries/jobs/redis.ts';
+import { budget } from '../../../support/budget.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startRedis } from '../../../support/servers/redis.ts';
+import { compareWithModel } from '../model-comparison.ts';
 
 it.runIf(isInstalled('redis'))('the Redis engine matches the model for random calls', async () => {
   const server = await startRedis();

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { DefinitionContest } from '../../../../src/services/jobs/schedules/contest.js';
-import { checkDefinition, type Definition } from '../../../../src/services/jobs/schedules/definition.js';
-import { redefine, REMEMBER_MS } from '../../../../src/services/jobs/schedules/plan.js';
-import type { ScheduleRecord } from '../../../../src/services/jobs/schedules/record.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+import { DefinitionContest } from '../../../../src/services/jobs/schedules/contest.ts';
+import { checkDefinition, type Definition } from '../../../../src/services/jobs/schedules/definition.ts';
+import { redefine, REMEMBER_MS } from '../../../../src/services/jobs/schedules/plan.ts';
+import type { ScheduleRecord } from '../../../../src/services/jobs/schedules/record.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
 const [START, DEFENSE_MS] = [10 * REMEMBER_MS, 120_000];
 const own = checkDefinition({ everyMs: 1000 });

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError, type Clock } from '../../../../src/entries/core.js';
-import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
-import { DAY, HOUR, MINUTE, SECOND, seconds, START, world } from './world.js';
+import { QuorateError, type Clock } from '../../../../src/entries/core.ts';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
+import { DAY, HOUR, MINUTE, SECOND, seconds, START, world } from './world.ts';
 
 const inMemory = (clock: Clock) => memoryJobs({ clock }).engine;
 

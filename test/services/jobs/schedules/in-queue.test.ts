@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
 import { z } from 'zod';
-import { QuorateError, seededRandom, type Clock } from '../../../../src/entries/core.js';
-import type { ScheduleDefinition } from '../../../../src/entries/jobs.js';
-import { budget, seedsFor } from '../../../support/budget.js';
-import { ModelEngine } from '../model-engine.js';
-import { DAY, HOUR, idOf, MINUTE, SECOND, seconds, START, world } from './world.js';
+import { QuorateError, seededRandom, type Clock } from '../../../../src/entries/core.ts';
+import type { ScheduleDefinition } from '../../../../src/entries/jobs.ts';
+import { budget, seedsFor } from '../../../support/budget.ts';
+import { ModelEngine } from '../model-engine.ts';
+import { DAY, HOUR, idOf, MINUTE, SECOND, seconds, START, world } from './world.ts';
 
 describe('schedule slots', () => {
   it('runs one job per slot across three replicas, with the right id, slot and input', async () => {

@@ -1,15 +1,15 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
-import { connectNats } from '../../../../src/entries/coordination/nats.js';
-import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
-import { connectRedis } from '../../../../src/entries/coordination/redis.js';
-import { openSchedule, type SlotRun } from '../../../../src/entries/jobs.js';
-import { startEtcd } from '../../../support/servers/etcd.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startNats } from '../../../support/servers/nats.js';
-import { postgresUrl, startPostgres } from '../../../support/servers/postgres.js';
-import { startRedis } from '../../../support/servers/redis.js';
-import { until } from '../../../support/until.js';
+import { connectEtcd } from '../../../../src/entries/coordination/etcd.ts';
+import { connectNats } from '../../../../src/entries/coordination/nats.ts';
+import { connectPostgres } from '../../../../src/entries/coordination/postgres.ts';
+import { connectRedis } from '../../../../src/entries/coordination/redis.ts';
+import { openSchedule, type SlotRun } from '../../../../src/entries/jobs.ts';
+import { startEtcd } from '../../../support/servers/etcd.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startNats } from '../../../support/servers/nats.ts';
+import { postgresUrl, startPostgres } from '../../../support/servers/postgres.ts';
+import { startRedis } from '../../../support/servers/redis.ts';
+import { until } from '../../../support/until.ts';
 
 const engines = [
   ['etcd', startEtcd, (port: number) => connectEtcd({ endpoints: `http://127.0.0.1:${port}` })],

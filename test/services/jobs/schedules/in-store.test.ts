@@ -1,16 +1,16 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { memoryStore, unavailableError, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { seededRandom, type QuorateError } from '../../../../src/entries/core.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { memoryStore, unavailableError, type CoordinationStore } from '../../../../src/entries/coordination.ts';
+import { seededRandom, type QuorateError } from '../../../../src/entries/core.ts';
 import {
   openSchedule,
   type ScheduleDefinition,
   type SlotRun,
   type StoreScheduleOptions,
-} from '../../../../src/entries/jobs.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Owners } from '../../coordination/owners.js';
-import { SimulatedProcess } from '../../coordination/simulated-process.js';
+} from '../../../../src/entries/jobs.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { Owners } from '../../coordination/owners.ts';
+import { SimulatedProcess } from '../../coordination/simulated-process.ts';
 
 /** Replicas of one schedule. Each run takes `runMs`, and ignores its signal. */
 function world(definition: ScheduleDefinition, runMs = 0, guards = true) {

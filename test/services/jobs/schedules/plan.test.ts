@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { checkDefinition } from '../../../../src/services/jobs/schedules/definition.js';
-import { advance, redefine } from '../../../../src/services/jobs/schedules/plan.js';
-import { timingOf } from '../../../../src/services/jobs/schedules/timing.js';
+import { checkDefinition } from '../../../../src/services/jobs/schedules/definition.ts';
+import { advance, redefine } from '../../../../src/services/jobs/schedules/plan.ts';
+import { timingOf } from '../../../../src/services/jobs/schedules/timing.ts';
 
 const stored = redefine('s', null, checkDefinition({ everyMs: 100 }), 0).record!;
 

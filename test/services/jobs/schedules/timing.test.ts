@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { cronTiming, timingOf } from '../../../../src/services/jobs/schedules/timing.js';
+import { cronTiming, timingOf } from '../../../../src/services/jobs/schedules/timing.ts';
 
 const at = (time: string): number => Date.parse(`${time}Z`);
 const NEW_YORK = 'America/New_York';

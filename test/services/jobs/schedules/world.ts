@@ -1,9 +1,9 @@
 import { vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { seededRandom, type Clock, type QuorateError } from '../../../../src/entries/core.js';
-import { Jobs, type JobEngine, type QueueOptions } from '../../../../src/entries/jobs.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { ModelEngine } from '../model-engine.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { seededRandom, type Clock, type QuorateError } from '../../../../src/entries/core.ts';
+import { Jobs, type JobEngine, type QueueOptions } from '../../../../src/entries/jobs.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { ModelEngine } from '../model-engine.ts';
 
 export const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
 export const START = Date.parse('2027-01-01T00:00Z');

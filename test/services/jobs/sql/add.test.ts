@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { NewJob } from '../../../../src/entries/jobs.js';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { claimOf, newJob } from '../embedded/job-builders.js';
-import { sqliteAt } from './fixtures.js';
+import type { NewJob } from '../../../../src/entries/jobs.ts';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { claimOf, newJob } from '../embedded/job-builders.ts';
+import { sqliteAt } from './fixtures.ts';
 
 const NOW = 1.8e12;
 

@@ -1,9 +1,9 @@
 import pg from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
-import type { NewJob } from '../../../../src/entries/jobs.js';
-import { postgresDatabase, type Database } from '../../../../src/entries/sql.js';
-import { onEachServer } from '../../transaction/databases.js';
-import { jobFixtureOn } from './fixtures.js';
+import type { NewJob } from '../../../../src/entries/jobs.ts';
+import { postgresDatabase, type Database } from '../../../../src/entries/sql.ts';
+import { onEachServer } from '../../transaction/databases.ts';
+import { jobFixtureOn } from './fixtures.ts';
 
 /** Large enough that PostgreSQL does not prefer a sequential scan. */
 const BACKLOGS = process.env['TEST_LOAD'] === 'full' ? [200_000, 200_000] : [12_000, 3000];

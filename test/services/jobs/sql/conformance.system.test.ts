@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { jobEngineCases } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
-import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
-import { onEachServer, onSqlite } from '../../transaction/databases.js';
-import { compareWithModel } from '../model-comparison.js';
-import { isHeavy } from './fixtures.js';
+import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { jobEngineCases } from '../../../../src/entries/testing.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.ts';
+import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.ts';
+import { onEachServer, onSqlite } from '../../transaction/databases.ts';
+import { compareWithModel } from '../model-comparison.ts';
+import { isHeavy } from './fixtures.ts';
 
 onSqlite('the SQL job engine', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;

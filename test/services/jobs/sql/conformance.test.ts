@@ -1,11 +1,11 @@
 import { it } from 'vitest';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { jobEngineCases } from '../../../../src/entries/testing.js';
-import { budget } from '../../../support/budget.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { onSqlite } from '../../transaction/databases.js';
-import { compareWithModel } from '../model-comparison.js';
-import { isHeavy } from './fixtures.js';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { jobEngineCases } from '../../../../src/entries/testing.ts';
+import { budget } from '../../../support/budget.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { onSqlite } from '../../transaction/databases.ts';
+import { compareWithModel } from '../model-comparison.ts';
+import { isHeavy } from './fixtures.ts';
 
 onSqlite('the SQL job engine', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;

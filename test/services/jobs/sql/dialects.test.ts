@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { add } from '../../../../src/services/jobs/sql/add.js';
-import { compactQueue } from '../../../../src/services/jobs/sql/maintenance.js';
-import { reclaim, start } from '../../../../src/services/jobs/sql/claim.js';
-import { JobSession } from '../../../../src/services/jobs/sql/session.js';
-import { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js';
-import { DELAYED, DONE, READY, RUNNING, schemaOf } from '../../../../src/services/jobs/sql/tables.js';
-import { claimOf, newJob, newJobs } from '../embedded/job-builders.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { add } from '../../../../src/services/jobs/sql/add.ts';
+import { compactQueue } from '../../../../src/services/jobs/sql/maintenance.ts';
+import { reclaim, start } from '../../../../src/services/jobs/sql/claim.ts';
+import { JobSession } from '../../../../src/services/jobs/sql/session.ts';
+import { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.ts';
+import { DELAYED, DONE, READY, RUNNING, schemaOf } from '../../../../src/services/jobs/sql/tables.ts';
+import { claimOf, newJob, newJobs } from '../embedded/job-builders.ts';
 
 type Answer = readonly [statement: RegExp, rows: object[] | ((values: readonly unknown[]) => object[])];
 

@@ -1,11 +1,11 @@
 import Sqlite from 'libsql';
 import { onTestFinished } from 'vitest';
-import { systemClock, type Clock } from '../../../../src/entries/core.js';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { Database, sqliteDatabase, type Query } from '../../../../src/entries/sql.js';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import type { ConformanceCase } from '../../../../src/entries/testing.js';
-import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.js';
+import { systemClock, type Clock } from '../../../../src/entries/core.ts';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { Database, sqliteDatabase, type Query } from '../../../../src/entries/sql.ts';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import type { ConformanceCase } from '../../../../src/entries/testing.ts';
+import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.ts';
 
 let queueCount = 0;
 

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import type { Database } from '../../../../src/entries/sql.js';
-import { claimOf } from '../embedded/job-builders.js';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import type { Database } from '../../../../src/entries/sql.ts';
+import { claimOf } from '../embedded/job-builders.ts';
 
 export const REPLACE = { key: 'k', ifWaiting: 'replace' } as const;
 const KEEP = { key: 'k', ifWaiting: 'keep' } as const;

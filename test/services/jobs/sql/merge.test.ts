@@ -1,7 +1,7 @@
 import Sqlite from 'libsql';
 import { describe, expect, it } from 'vitest';
-import { sqliteDatabase } from '../../../../src/entries/sql.js';
-import { openQueue, testMerges } from './merge-cases.js';
+import { sqliteDatabase } from '../../../../src/entries/sql.ts';
+import { openQueue, testMerges } from './merge-cases.ts';
 
 describe('`ifWaiting` with `query` on SQLite', () => testMerges({ database: sqliteDatabase(new Sqlite(':memory:')) }));
 

@@ -1,17 +1,17 @@
 import pg from 'pg';
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { systemClock } from '../../../../src/entries/core.js';
-import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { postgresDatabase } from '../../../../src/entries/sql.js';
-import { connectionOf } from '../../../../src/io/sql/orm-connection.js';
-import { markPrepared } from '../../../../src/io/sql/prepared.js';
-import type { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js';
-import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
-import { claimOf } from '../embedded/job-builders.js';
-import { range } from '../world.js';
+import { systemClock } from '../../../../src/entries/core.ts';
+import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { postgresDatabase } from '../../../../src/entries/sql.ts';
+import { connectionOf } from '../../../../src/io/sql/orm-connection.ts';
+import { markPrepared } from '../../../../src/io/sql/prepared.ts';
+import type { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.ts';
+import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.ts';
+import { claimOf } from '../embedded/job-builders.ts';
+import { range } from '../world.ts';
 
 describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", () => {
   const DRIVERS = ['url', 'pg', 'postgres'];

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { hasPrepareMark } from '../../../../src/io/sql/prepared.js';
-import { raw, sql } from '../../../../src/io/sql/template.js';
-import { opaqueParam, PlanCache } from '../../../../src/services/jobs/sql/plans.js';
-import type { JobSession } from '../../../../src/services/jobs/sql/session.js';
+import { hasPrepareMark } from '../../../../src/io/sql/prepared.ts';
+import { raw, sql } from '../../../../src/io/sql/template.ts';
+import { opaqueParam, PlanCache } from '../../../../src/services/jobs/sql/plans.ts';
+import type { JobSession } from '../../../../src/services/jobs/sql/session.ts';
 
 /** Runs one query for each measurement of the tables, and returns the statements that were sent. */
 async function statementsFor(...measurements: string[]): Promise<string[]> {

@@ -1,13 +1,13 @@
 import pg from 'pg';
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { postgresDatabase } from '../../../../src/entries/sql.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
-import { until } from '../../../support/until.js';
-import { begin, jobFixtureOn } from './fixtures.js';
+import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { postgresDatabase } from '../../../../src/entries/sql.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.ts';
+import { until } from '../../../support/until.ts';
+import { begin, jobFixtureOn } from './fixtures.ts';
 
 describe.runIf(isInstalled('postgres'))('the PostgreSQL job engine', () => {
   let server: PostgresServer;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { claimInPostgres } from '../../../../src/services/jobs/sql/postgres-claim.js';
-import { JobSession } from '../../../../src/services/jobs/sql/session.js';
-import { claimOf } from '../embedded/job-builders.js';
+import { claimInPostgres } from '../../../../src/services/jobs/sql/postgres-claim.ts';
+import { JobSession } from '../../../../src/services/jobs/sql/session.ts';
+import { claimOf } from '../embedded/job-builders.ts';
 
 const rows = [1, 2, 3].map((seq) => ({ seq, path: `q/${seq}`, input: '1', meta: '{}' }));
 

@@ -1,7 +1,7 @@
 import Sqlite from 'libsql';
 import { expect, it } from 'vitest';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { sqliteDatabase } from '../../../../src/entries/sql.js';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 
 it("a local worker has reported a job's failure by the time that `result` rejects", async () => {
   await using jobs = sqlJobs({ database: sqliteDatabase(new Sqlite(':memory:')) });

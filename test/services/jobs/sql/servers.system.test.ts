@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { templateQuery } from '../../../../src/entries/sql.js';
-import { isThorough } from '../../../support/budget.js';
-import { until } from '../../../support/until.js';
-import { onEachServer } from '../../transaction/databases.js';
-import { browseCases } from '../browse-cases.js';
-import { begin, jobFixtureOn, intercepted } from './fixtures.js';
-import { openQueue, REPLACE, testMerges } from './merge-cases.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { templateQuery } from '../../../../src/entries/sql.ts';
+import { isThorough } from '../../../support/budget.ts';
+import { until } from '../../../support/until.ts';
+import { onEachServer } from '../../transaction/databases.ts';
+import { browseCases } from '../browse-cases.ts';
+import { begin, jobFixtureOn, intercepted } from './fixtures.ts';
+import { openQueue, REPLACE, testMerges } from './merge-cases.ts';
 
 onEachServer('the SQL job engine', (here) => {
   const keyed = (...ids: string[]) => ids.map((id) => ({ id, key: 'k' }));

@@ -1,10 +1,10 @@
 import { createPool, type PoolOptions } from 'mysql2/promise';
 import pg from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/sql.js';
-import { onDatabases } from '../../transaction/databases.js';
-import { jobFixtureOn } from './fixtures.js';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/sql.ts';
+import { onDatabases } from '../../transaction/databases.ts';
+import { jobFixtureOn } from './fixtures.ts';
 
 const createTables = (database: Database) => sqlJobs({ database, prefix: 'refused' }).createTables();
 const refusal = (code: string, words: string) => ({ code, message: expect.stringContaining(words) as string });

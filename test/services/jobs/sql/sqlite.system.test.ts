@@ -1,10 +1,10 @@
 import Sqlite from 'libsql';
 import { describe, expect, it, vi } from 'vitest';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { sqliteDatabase } from '../../../../src/entries/sql.js';
-import { until } from '../../../support/until.js';
-import { connectionReset } from '../../transaction/intercept.js';
-import { begin, jobFixtureOn, intercepted } from './fixtures.js';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { sqliteDatabase } from '../../../../src/entries/sql.ts';
+import { until } from '../../../support/until.ts';
+import { connectionReset } from '../../transaction/intercept.ts';
+import { begin, jobFixtureOn, intercepted } from './fixtures.ts';
 
 const inMemory = () => sqliteDatabase(new Sqlite(':memory:'));
 const run = (database: ReturnType<typeof inMemory>, text: string) => database.connection((query) => query(text));

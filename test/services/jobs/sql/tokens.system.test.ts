@@ -1,8 +1,8 @@
 import Sqlite from 'libsql';
 import { describe, expect, it } from 'vitest';
-import { sqliteDatabase, type Database } from '../../../../src/entries/sql.js';
-import { onEachServer } from '../../transaction/databases.js';
-import { jobFixtureOn } from './fixtures.js';
+import { sqliteDatabase, type Database } from '../../../../src/entries/sql.ts';
+import { onEachServer } from '../../transaction/databases.ts';
+import { jobFixtureOn } from './fixtures.ts';
 
 function testTokens(here: { readonly database: Database }): void {
   it.each(['removed', 'swept'])('increase when the id of a %s job is reused immediately', async (how) => {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { claimOf, newJob } from '../embedded/job-builders.js';
-import { intercepted, sqliteAt } from './fixtures.js';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { claimOf, newJob } from '../embedded/job-builders.ts';
+import { intercepted, sqliteAt } from './fixtures.ts';
 
 it('the tokens of a key are raised to the clock even if the first attempt to raise them fails', async () => {
   const clock = new VirtualClock(0, 1.8e12);

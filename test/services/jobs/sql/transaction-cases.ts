@@ -1,14 +1,14 @@
 /** Calls in the user's transaction follow the same rules as those outside. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import type { Job, Queue, QueueOptions } from '../../../../src/entries/jobs.js';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import type { Query } from '../../../../src/entries/sql.js';
-import type { InternalEngine } from '../../../../src/services/jobs/engine-parts.js';
-import { budget } from '../../../support/budget.js';
-import { until } from '../../../support/until.js';
-import type { DatabaseFixture } from '../../transaction/databases.js';
-import { compareWithModel } from '../model-comparison.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import type { Job, Queue, QueueOptions } from '../../../../src/entries/jobs.ts';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import type { Query } from '../../../../src/entries/sql.ts';
+import type { InternalEngine } from '../../../../src/services/jobs/engine-parts.ts';
+import { budget } from '../../../support/budget.ts';
+import { until } from '../../../support/until.ts';
+import type { DatabaseFixture } from '../../transaction/databases.ts';
+import { compareWithModel } from '../model-comparison.ts';
 
 let names = 0;
 

@@ -1,15 +1,15 @@
 import Sqlite from 'libsql';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Jobs } from '../../../../src/entries/jobs.js';
-import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { sqliteDatabase } from '../../../../src/entries/sql.js';
-import { sqliteQuery } from '../../../../src/io/sql/sqlite-query.js';
-import { systemClock } from '../../../../src/entries/core.js';
-import { until } from '../../../support/until.js';
-import { onSqlite } from '../../transaction/databases.js';
-import { ModelEngine } from '../model-engine.js';
-import { transactionCases } from './transaction-cases.js';
+import { Jobs } from '../../../../src/entries/jobs.ts';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { sqliteDatabase } from '../../../../src/entries/sql.ts';
+import { sqliteQuery } from '../../../../src/io/sql/sqlite-query.ts';
+import { systemClock } from '../../../../src/entries/core.ts';
+import { until } from '../../../support/until.ts';
+import { onSqlite } from '../../transaction/databases.ts';
+import { ModelEngine } from '../model-engine.ts';
+import { transactionCases } from './transaction-cases.ts';
 
 onSqlite("jobs in the user's transaction", transactionCases);
 

@@ -2,14 +2,14 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { backupFileJournal, backUpRegularly, inspectFileJournal } from '../../../../src/entries/storage/file.js';
-import { openStreams } from '../../../../src/entries/stream/node.js';
-import { manifestsIn } from '../../../../src/io/driver/record-files.js';
-import { backUpTruncated } from '../../../../src/io/storage/file/backup.js';
-import { DirectoryFiles } from '../../../../src/services/stream/node/files.js';
-import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
-import { reportText } from '../../../../src/tools/cli/text.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
+import { backupFileJournal, backUpRegularly, inspectFileJournal } from '../../../../src/entries/storage/file.ts';
+import { openStreams } from '../../../../src/entries/stream/node.ts';
+import { manifestsIn } from '../../../../src/io/driver/record-files.ts';
+import { backUpTruncated } from '../../../../src/io/storage/file/backup.ts';
+import { DirectoryFiles } from '../../../../src/services/stream/node/files.ts';
+import { runJournalCommand } from '../../../../src/tools/cli/journal.ts';
+import { reportText } from '../../../../src/tools/cli/text.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-records-'));
 const original = join(folder, 'original');

@@ -1,14 +1,14 @@
 import { onTestFinished, vi } from 'vitest';
-import { memoryStore } from '../../../../src/entries/coordination.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import type { FileSources } from '../../../../src/services/stream/embedded/catch-up.js';
-import { EmbeddedEngine } from '../../../../src/services/stream/embedded/engine.js';
-import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.js';
-import { StreamsMachine } from '../../../../src/services/stream/embedded/machine.js';
-import type { StreamsRequest } from '../../../../src/services/stream/embedded/protocol.js';
-import { StreamsService } from '../../../../src/services/stream/embedded/service.js';
-import type { StreamDefinition } from '../../../../src/services/stream/engine.js';
-import { nodeCryptography } from '../../../../src/services/stream/node/cryptography.js';
+import { memoryStore } from '../../../../src/entries/coordination.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import type { FileSources } from '../../../../src/services/stream/embedded/catch-up.ts';
+import { EmbeddedEngine } from '../../../../src/services/stream/embedded/engine.ts';
+import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.ts';
+import { StreamsMachine } from '../../../../src/services/stream/embedded/machine.ts';
+import type { StreamsRequest } from '../../../../src/services/stream/embedded/protocol.ts';
+import { StreamsService } from '../../../../src/services/stream/embedded/service.ts';
+import type { StreamDefinition } from '../../../../src/services/stream/engine.ts';
+import { nodeCryptography } from '../../../../src/services/stream/node/cryptography.ts';
 
 export const LAYOUT = { name: 's', id: 'i', hash: 'murmur3', partitions: 3, versioned: false };
 

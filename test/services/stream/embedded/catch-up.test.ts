@@ -4,11 +4,11 @@ import {
   parseChunkRequest,
   FetchRound,
   type FileChunkRequest,
-} from '../../../../src/services/stream/embedded/catch-up.js';
-import { Disk } from '../../../../src/services/stream/embedded/disk.js';
-import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.js';
-import { unavailable } from '../../jobs/world.js';
-import { bareMember } from './bare-member.js';
+} from '../../../../src/services/stream/embedded/catch-up.ts';
+import { Disk } from '../../../../src/services/stream/embedded/disk.ts';
+import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.ts';
+import { unavailable } from '../../jobs/world.ts';
+import { bareMember } from './bare-member.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { StreamsService } from '../../../../src/services/stream/embedded/service.js';
-import { definition, record, World } from './world.js';
+import { StreamsService } from '../../../../src/services/stream/embedded/service.ts';
+import { definition, record, World } from './world.ts';
 
 it('a stream member sends the `actualVersion` of a conflict as a field', async () => {
   await using world = await World.open(['a']);

@@ -1,6 +1,6 @@
-import type { Streams } from '../../../../src/entries/stream.js';
-import { streamEngineCases, type ConformanceCase } from '../../../../src/entries/testing.js';
-import { World } from './world.js';
+import type { Streams } from '../../../../src/entries/stream.ts';
+import { streamEngineCases, type ConformanceCase } from '../../../../src/entries/testing.ts';
+import { World } from './world.ts';
 
 /**
  * The conformance cases, each on a new cluster.

@@ -2,11 +2,11 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { backupFileJournal } from '../../../../src/entries/storage/file.js';
-import { openStreams } from '../../../../src/entries/stream/node.js';
-import { DirectoryFiles, MAX_OPEN_FILES } from '../../../../src/services/stream/node/files.js';
-import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
+import { backupFileJournal } from '../../../../src/entries/storage/file.ts';
+import { openStreams } from '../../../../src/entries/stream/node.ts';
+import { DirectoryFiles, MAX_OPEN_FILES } from '../../../../src/services/stream/node/files.ts';
+import { runJournalCommand } from '../../../../src/tools/cli/journal.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-streams-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { TimeoutError } from '../../../../src/base/core/errors.js';
-import { DiskGuard } from '../../../../src/services/stream/embedded/disk-guard.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+import { TimeoutError } from '../../../../src/base/core/errors.ts';
+import { DiskGuard } from '../../../../src/services/stream/embedded/disk-guard.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
 const MB = 1e6;
 /** The space for three records of 1000 bytes in total. */

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { Disk } from '../../../../src/services/stream/embedded/disk.js';
-import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.js';
+import { Disk } from '../../../../src/services/stream/embedded/disk.ts';
+import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.ts';
 
 it('`Disk` reads the synced index as 0 when the sync marker is missing or corrupt', async () => {
   const files = memorySegmentFiles();

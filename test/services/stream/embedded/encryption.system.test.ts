@@ -3,12 +3,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import type { EncryptedJournal } from '../../../../src/entries/storage/encrypted.js';
-import { backupFileJournal } from '../../../../src/entries/storage/file.js';
-import { openStreams } from '../../../../src/entries/stream/node.js';
-import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
-import { append, definition, readAll, record } from './world.js';
+import type { EncryptedJournal } from '../../../../src/entries/storage/encrypted.ts';
+import { backupFileJournal } from '../../../../src/entries/storage/file.ts';
+import { openStreams } from '../../../../src/entries/stream/node.ts';
+import { runJournalCommand } from '../../../../src/tools/cli/journal.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { append, definition, readAll, record } from './world.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-streams-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { Disk } from '../../../../src/services/stream/embedded/disk.js';
-import { encryptedBody, Frame, viewOf } from '../../../../src/services/stream/embedded/frames.js';
-import { createDecrypt } from '../../../../src/services/stream/embedded/read.js';
-import { StreamsState } from '../../../../src/services/stream/embedded/state.js';
-import { toArray } from '../../../support/to-array.js';
-import { bareMember } from './bare-member.js';
-import { readAll, record } from './world.js';
+import { Disk } from '../../../../src/services/stream/embedded/disk.ts';
+import { encryptedBody, Frame, viewOf } from '../../../../src/services/stream/embedded/frames.ts';
+import { createDecrypt } from '../../../../src/services/stream/embedded/read.ts';
+import { StreamsState } from '../../../../src/services/stream/embedded/state.ts';
+import { toArray } from '../../../support/to-array.ts';
+import { bareMember } from './bare-member.ts';
+import { readAll, record } from './world.ts';
 
 async function open(versioned = false) {
   const member = await bareMember({ versioned });

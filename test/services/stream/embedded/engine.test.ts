@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { NotLeaderError } from '../../../../src/replication/log/log-errors.js';
-import { drive } from '../../jobs/drive.js';
-import { bareMember } from './bare-member.js';
+import { NotLeaderError } from '../../../../src/replication/log/log-errors.ts';
+import { drive } from '../../jobs/drive.ts';
+import { bareMember } from './bare-member.ts';
 
 describe('EmbeddedEngine.watch', () => {
   async function startWatch() {

@@ -1,5 +1,5 @@
-import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.js';
-import { append, definition, readAll, record, World } from './world.js';
+import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.ts';
+import { append, definition, readAll, record, World } from './world.ts';
 
 export const SMALL = { segmentBytes: 300, trailingEntries: 0, maxTrailingEntries: 0 };
 

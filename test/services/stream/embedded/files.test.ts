@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { deferred, sleep } from '../../../../src/base/waiting/index.js';
-import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.js';
-import { budget } from '../../../support/budget.js';
-import { append, record } from './world.js';
-import { ids, openClusterStream } from './files-fixtures.js';
+import { deferred, sleep } from '../../../../src/base/waiting/index.ts';
+import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.ts';
+import { budget } from '../../../support/budget.ts';
+import { append, record } from './world.ts';
+import { ids, openClusterStream } from './files-fixtures.ts';
 
 describe('segment files on a single member', () => {
   it.each([0, 1, 2, 3, 4, 5, 6])('loses no records after a power failure at step %d of a snapshot', async (step) => {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { USER_ID_MARKER } from '../../../../src/services/stream/id-collision-resolver.js';
-import { bareMember } from './bare-member.js';
-import { append, readAll, record } from './world.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { USER_ID_MARKER } from '../../../../src/services/stream/id-collision-resolver.ts';
+import { bareMember } from './bare-member.ts';
+import { append, readAll, record } from './world.ts';
 
 const given = (id: string) => ({ ...record(id), [USER_ID_MARKER]: id });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_RECENT_IDS, RecentRecordIds } from '../../../../src/services/stream/embedded/tables.js';
-import { digest } from './limits-fixtures.js';
-import { append, definition, record, World } from './world.js';
+import { MAX_RECENT_IDS, RecentRecordIds } from '../../../../src/services/stream/embedded/tables.ts';
+import { digest } from './limits-fixtures.ts';
+import { append, definition, record, World } from './world.ts';
 
 it('a stream member remembers the last `MAX_RECENT_IDS` record ids and evicts older ones', () => {
   const known = new RecentRecordIds();

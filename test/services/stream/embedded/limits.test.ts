@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { DEDUPE_WINDOW_MS } from '../../../../src/services/stream/engine.js';
-import { encodeRecords } from '../../../../src/services/stream/embedded/frames.js';
-import { parseRequest } from '../../../../src/services/stream/embedded/protocol.js';
-import { KeyIndex, RecentRecordIds } from '../../../../src/services/stream/embedded/tables.js';
-import { append, definition, record, World } from './world.js';
-import { digest } from './limits-fixtures.js';
+import { DEDUPE_WINDOW_MS } from '../../../../src/services/stream/engine.ts';
+import { encodeRecords } from '../../../../src/services/stream/embedded/frames.ts';
+import { parseRequest } from '../../../../src/services/stream/embedded/protocol.ts';
+import { KeyIndex, RecentRecordIds } from '../../../../src/services/stream/embedded/tables.ts';
+import { append, definition, record, World } from './world.ts';
+import { digest } from './limits-fixtures.ts';
 
 it('a stream member remembers a record id for the two-minute deduplication window', () => {
   const known = new RecentRecordIds();

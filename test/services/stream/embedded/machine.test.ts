@@ -1,11 +1,11 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it, vi } from 'vitest';
-import { Disk } from '../../../../src/services/stream/embedded/disk.js';
-import { StreamsMachine } from '../../../../src/services/stream/embedded/machine.js';
-import { encodeStored } from '../../../../src/services/stream/embedded/protocol.js';
-import { MAX_STREAMS } from '../../../../src/services/stream/engine.js';
-import { toArray } from '../../../support/to-array.js';
-import { bareMember, LAYOUT } from './bare-member.js';
+import { Disk } from '../../../../src/services/stream/embedded/disk.ts';
+import { StreamsMachine } from '../../../../src/services/stream/embedded/machine.ts';
+import { encodeStored } from '../../../../src/services/stream/embedded/protocol.ts';
+import { MAX_STREAMS } from '../../../../src/services/stream/engine.ts';
+import { toArray } from '../../../support/to-array.ts';
+import { bareMember, LAYOUT } from './bare-member.ts';
 
 const FILE = '1-0-0.records';
 

@@ -1,12 +1,12 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { QuorateError } from '../../../../src/entries/core.js';
+import { QuorateError } from '../../../../src/entries/core.ts';
 import {
   runMaintenance,
   MAINTENANCE_INTERVAL_MS,
   type StreamMaintenanceDeps,
-} from '../../../../src/services/stream/embedded/maintenance.js';
-import { bareMember, LAYOUT } from './bare-member.js';
-import { append, definition, record, World } from './world.js';
+} from '../../../../src/services/stream/embedded/maintenance.ts';
+import { bareMember, LAYOUT } from './bare-member.ts';
+import { append, definition, record, World } from './world.ts';
 
 function startMaintenance(
   { clock, machine, missingKeyLabel: keyWanted }: Awaited<ReturnType<typeof bareMember>>,

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../../support/mutants.js';
+import type { Mutant } from '../../../support/mutants.ts';
 
 const suite = 'test/services/stream/embedded/files.test.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { encodeRecords } from '../../../../src/services/stream/embedded/frames.js';
-import { decodeStored, encodeStored, parseRequest } from '../../../../src/services/stream/embedded/protocol.js';
-import { recordOf } from '../samples.js';
-import { LAYOUT } from './bare-member.js';
+import { encodeRecords } from '../../../../src/services/stream/embedded/frames.ts';
+import { decodeStored, encodeStored, parseRequest } from '../../../../src/services/stream/embedded/protocol.ts';
+import { recordOf } from '../samples.ts';
+import { LAYOUT } from './bare-member.ts';
 
 it.each([{ name: 1 }, { partitions: 0 }, { partitions: 1.5 }, { versioned: 1 }, { maxBytes: '1' }, { maxAgeMs: NaN }])(
   'refuses to open a stream with %o',

@@ -1,12 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
-import { manifestsIn } from '../../../../src/io/driver/record-files.js';
-import type { SegmentFiles } from '../../../../src/services/stream/embedded/files.js';
-import { REPAIR_INTERVAL_MS } from '../../../../src/services/stream/embedded/repairs.js';
-import type { StreamDefinition } from '../../../../src/services/stream/engine.js';
-import { toArray } from '../../../support/to-array.js';
-import { unavailable } from '../../jobs/world.js';
-import { bareMember } from './bare-member.js';
-import { ids, openClusterStream } from './files-fixtures.js';
+import { manifestsIn } from '../../../../src/io/driver/record-files.ts';
+import type { SegmentFiles } from '../../../../src/services/stream/embedded/files.ts';
+import { REPAIR_INTERVAL_MS } from '../../../../src/services/stream/embedded/repairs.ts';
+import type { StreamDefinition } from '../../../../src/services/stream/engine.ts';
+import { toArray } from '../../../support/to-array.ts';
+import { unavailable } from '../../jobs/world.ts';
+import { bareMember } from './bare-member.ts';
+import { ids, openClusterStream } from './files-fixtures.ts';
 
 const FILE = '1-0-0.records';
 const HEAD = 5;

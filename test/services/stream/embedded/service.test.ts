@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import type { KeyPage } from '../../../../src/services/stream/embedded/protocol.js';
-import { range } from '../../jobs/world.js';
-import { bareMember, LAYOUT } from './bare-member.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import type { KeyPage } from '../../../../src/services/stream/embedded/protocol.ts';
+import { range } from '../../jobs/world.ts';
+import { bareMember, LAYOUT } from './bare-member.ts';
 
 it('watchers are notified once when their stream is deleted, and not about a recreated stream', async () => {
   const { service, engine, info, machine } = await bareMember();

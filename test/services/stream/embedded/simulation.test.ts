@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { nextRandom, seedRandom } from '../../../../src/base/core/random.js';
-import { sleep } from '../../../../src/base/waiting/index.js';
-import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.js';
-import { budget, FIRST_SEED } from '../../../support/budget.js';
-import { append, definition, readAll, record, World } from './world.js';
+import { nextRandom, seedRandom } from '../../../../src/base/core/random.ts';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.ts';
+import { budget, FIRST_SEED } from '../../../support/budget.ts';
+import { append, definition, readAll, record, World } from './world.ts';
 
 /** The results that were acknowledged to callers. */
 class History {

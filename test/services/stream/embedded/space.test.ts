@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { DiskGuard } from '../../../../src/services/stream/embedded/disk-guard.js';
-import { RECLAIM_MS, StreamsService } from '../../../../src/services/stream/embedded/service.js';
-import { bareMember } from './bare-member.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { DiskGuard } from '../../../../src/services/stream/embedded/disk-guard.ts';
+import { RECLAIM_MS, StreamsService } from '../../../../src/services/stream/embedded/service.ts';
+import { bareMember } from './bare-member.ts';
 
 const MB = 1e6;
 

@@ -1,10 +1,10 @@
-import type { Journal } from '../../../../src/entries/core.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import type { NewRecord, StoredRecord, StreamEngine, StreamInfo } from '../../../../src/entries/stream.js';
-import * as Embedded from '../../../../src/entries/stream/embedded.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { drive } from '../../jobs/drive.js';
+import type { Journal } from '../../../../src/entries/core.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
+import type { NewRecord, StoredRecord, StreamEngine, StreamInfo } from '../../../../src/entries/stream.ts';
+import * as Embedded from '../../../../src/entries/stream/embedded.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { drive } from '../../jobs/drive.ts';
 
 type Call = keyof Embedded.SegmentFiles;
 

@@ -1,5 +1,5 @@
-import { Aggregate, type AggregateOptions, type StreamEngine, type Streams } from '../../../../src/entries/stream.js';
-import type { World } from '../world.js';
+import { Aggregate, type AggregateOptions, type StreamEngine, type Streams } from '../../../../src/entries/stream.ts';
+import type { World } from '../world.ts';
 
 export interface BalanceChanged {
   readonly by: number;

@@ -1,11 +1,11 @@
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { Aggregate, type StreamEngine } from '../../../../src/entries/stream.js';
-import { toArray } from '../../../support/to-array.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { unavailable, never, range } from '../../jobs/world.js';
-import { dataIn, World } from '../world.js';
-import { accountsIn, bankOf, type Account, type BalanceChanged } from './accounts.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { Aggregate, type StreamEngine } from '../../../../src/entries/stream.ts';
+import { toArray } from '../../../support/to-array.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { unavailable, never, range } from '../../jobs/world.ts';
+import { dataIn, World } from '../world.ts';
+import { accountsIn, bankOf, type Account, type BalanceChanged } from './accounts.ts';
 
 describe('an aggregate', () => {
   it('infers literal event types from the stream', () => {

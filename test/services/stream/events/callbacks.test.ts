@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { resetWarnings } from '../../../../src/base/core/report.js';
-import { openShards } from '../../../../src/entries/shards.js';
-import { Aggregate, openMemoryProjection, upcasting } from '../../../../src/entries/stream.js';
-import { World } from '../world.js';
+import { resetWarnings } from '../../../../src/base/core/report.ts';
+import { openShards } from '../../../../src/entries/shards.ts';
+import { Aggregate, openMemoryProjection, upcasting } from '../../../../src/entries/stream.ts';
+import { World } from '../world.ts';
 
 const open = () => new World().open().stream('s', { versioned: true });
 const REFUSED = { code: 'invalid-option' };

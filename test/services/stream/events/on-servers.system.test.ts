@@ -1,4 +1,4 @@
-import { onEachServer } from '../../transaction/databases.js';
-import { transactionCases } from './transaction-cases.js';
+import { onEachServer } from '../../transaction/databases.ts';
+import { transactionCases } from './transaction-cases.ts';
 
 onEachServer('an aggregate in transactions', transactionCases);

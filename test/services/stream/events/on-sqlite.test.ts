@@ -1,11 +1,11 @@
 import Sqlite from 'libsql';
 import { expect, it, vi } from 'vitest';
-import { sqliteDatabase } from '../../../../src/entries/sql.js';
-import { sqlStreams } from '../../../../src/entries/stream/sql.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { onSqlite } from '../../transaction/databases.js';
-import { bankOf } from './accounts.js';
-import { transactionCases } from './transaction-cases.js';
+import { sqliteDatabase } from '../../../../src/entries/sql.ts';
+import { sqlStreams } from '../../../../src/entries/stream/sql.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { onSqlite } from '../../transaction/databases.ts';
+import { bankOf } from './accounts.ts';
+import { transactionCases } from './transaction-cases.ts';
 
 onSqlite('an aggregate in transactions', transactionCases);
 

@@ -1,11 +1,11 @@
 import Sqlite from 'libsql';
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { sqliteDatabase } from '../../../../src/entries/sql.js';
-import { FinalError, openMemoryProjection, Projection, type StreamEngine } from '../../../../src/entries/stream.js';
-import { unavailable, range } from '../../jobs/world.js';
-import { World } from '../world.js';
-import { accountsIn, bankOf, type BalanceChanged } from './accounts.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { sqliteDatabase } from '../../../../src/entries/sql.ts';
+import { FinalError, openMemoryProjection, Projection, type StreamEngine } from '../../../../src/entries/stream.ts';
+import { unavailable, range } from '../../jobs/world.ts';
+import { World } from '../world.ts';
+import { accountsIn, bankOf, type BalanceChanged } from './accounts.ts';
 
 const SUM = { initial: () => 0, evolve: (sum: number, { by }: BalanceChanged) => sum + by };
 const ones = (count: number) => range(count).map((at) => ({ key: `k${at % 7}`, data: { by: 1 } }));

@@ -1,12 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
-import { crc32 } from '../../../../src/base/core/crc32.js';
-import { resetWarnings } from '../../../../src/base/core/report.js';
-import { Aggregate, storeSnapshots, type SnapshotStore } from '../../../../src/entries/stream.js';
-import { StateCopy } from '../../../../src/services/stream/events/state-copy.js';
-import { parseState, serializeState } from '../../../../src/services/stream/events/state-text.js';
-import { never, range } from '../../jobs/world.js';
-import { World } from '../world.js';
-import { accountsIn, bankOf, withReadCounter } from './accounts.js';
+import { crc32 } from '../../../../src/base/core/crc32.ts';
+import { resetWarnings } from '../../../../src/base/core/report.ts';
+import { Aggregate, storeSnapshots, type SnapshotStore } from '../../../../src/entries/stream.ts';
+import { StateCopy } from '../../../../src/services/stream/events/state-copy.ts';
+import { parseState, serializeState } from '../../../../src/services/stream/events/state-text.ts';
+import { never, range } from '../../jobs/world.ts';
+import { World } from '../world.ts';
+import { accountsIn, bankOf, withReadCounter } from './accounts.ts';
 
 const TEN_DEPOSITS = range(10).map(() => 1);
 

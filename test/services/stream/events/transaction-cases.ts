@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { sqlStreams } from '../../../../src/entries/stream/sql.js';
-import { range } from '../../jobs/world.js';
-import type { DatabaseFixture } from '../../transaction/databases.js';
-import { dataIn } from '../world.js';
-import { accountsIn, bankOf } from './accounts.js';
+import { sqlStreams } from '../../../../src/entries/stream/sql.ts';
+import { range } from '../../jobs/world.ts';
+import type { DatabaseFixture } from '../../transaction/databases.ts';
+import { dataIn } from '../world.ts';
+import { accountsIn, bankOf } from './accounts.ts';
 
 export function transactionCases(fixture: DatabaseFixture): void {
   it('sees earlier commands of the same transaction, and keeps nothing after a rollback', async () => {

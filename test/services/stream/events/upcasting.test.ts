@@ -1,6 +1,6 @@
 import { describe, expect, expectTypeOf, it } from 'vitest';
-import { Aggregate, openMemoryProjection, upcasting } from '../../../../src/entries/stream.js';
-import { dataIn, World } from '../world.js';
+import { Aggregate, openMemoryProjection, upcasting } from '../../../../src/entries/stream.ts';
+import { dataIn, World } from '../world.ts';
 
 interface First {
   readonly type: 'paid';

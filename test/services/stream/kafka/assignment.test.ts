@@ -1,7 +1,7 @@
 import kafkajs from 'kafkajs';
 import { expect, it } from 'vitest';
-import { assign, decodeAssignment, protocolOf } from '../../../../src/services/stream/kafka/assignment.js';
-import { range } from '../../jobs/world.js';
+import { assign, decodeAssignment, protocolOf } from '../../../../src/services/stream/kafka/assignment.ts';
+import { range } from '../../jobs/world.ts';
 
 const TOPIC = 'orders.'.padEnd(249, 'x');
 

@@ -1,8 +1,8 @@
 import { describe, expect } from 'vitest';
-import type { StreamRecord } from '../../../../src/entries/stream.js';
-import { range } from '../../jobs/world.js';
-import { test } from './engine-fixtures.js';
-import { protocolError } from './fake-kafka.js';
+import type { StreamRecord } from '../../../../src/entries/stream.ts';
+import { range } from '../../jobs/world.ts';
+import { test } from './engine-fixtures.ts';
+import { protocolError } from './fake-kafka.ts';
 
 async function dataOf(records: AsyncIterable<StreamRecord>): Promise<unknown[]> {
   const all = [];

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, it, vi } from 'vitest';
-import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
-import { streamEngineCases } from '../../../../src/entries/testing.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { buildKafkaMock, realKafka, type KafkaMock } from '../../../support/servers/kafka.js';
+import { kafkaStreams } from '../../../../src/entries/stream/kafka.ts';
+import { streamEngineCases } from '../../../../src/entries/testing.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { buildKafkaMock, realKafka, type KafkaMock } from '../../../support/servers/kafka.ts';
 
 // The mock delays each new group by three seconds, and each rebalance by most of a session timeout.
 vi.setConfig({ maxConcurrency: 9 });

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { deferred, sleep } from '../../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { connectClient, Connection } from '../../../../src/services/stream/kafka/connection.js';
-import { fromKafka } from '../../../../src/services/stream/kafka/errors.js';
+import { deferred, sleep } from '../../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { connectClient, Connection } from '../../../../src/services/stream/kafka/connection.ts';
+import { fromKafka } from '../../../../src/services/stream/kafka/errors.ts';
 
 function open() {
   const clock = new VirtualClock();

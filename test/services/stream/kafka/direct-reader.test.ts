@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { committedMessagesOf, nextOffsetOf } from '../../../../src/services/stream/kafka/cluster.js';
-import { range } from '../../jobs/world.js';
-import { test } from './engine-fixtures.js';
-import { protocolError, type FakeKafka } from './fake-kafka.js';
+import { committedMessagesOf, nextOffsetOf } from '../../../../src/services/stream/kafka/cluster.ts';
+import { range } from '../../jobs/world.ts';
+import { test } from './engine-fixtures.ts';
+import { protocolError, type FakeKafka } from './fake-kafka.ts';
 
 /** Three partitions, each with `count` records. */
 function fill(kafka: FakeKafka, count = 3, topic = 'orders') {

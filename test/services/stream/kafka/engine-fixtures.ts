@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { deferred, sleep } from '../../../../src/base/waiting/index.js';
-import type { Assignment } from '../../../../src/entries/stream.js';
-import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { drive } from '../../jobs/drive.js';
-import { FakeKafka } from './fake-kafka.js';
+import { deferred, sleep } from '../../../../src/base/waiting/index.ts';
+import type { Assignment } from '../../../../src/entries/stream.ts';
+import { kafkaStreams } from '../../../../src/entries/stream/kafka.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { drive } from '../../jobs/drive.ts';
+import { FakeKafka } from './fake-kafka.ts';
 
 class World {
   readonly clock = new VirtualClock(0, 1.8e12);

@@ -1,5 +1,5 @@
 import { describe, expect } from 'vitest';
-import { test } from './engine-fixtures.js';
+import { test } from './engine-fixtures.ts';
 
 describe('reading from Kafka', () => {
   test('prefetches 2 MiB, and disconnects after one idle minute', async (world) => {

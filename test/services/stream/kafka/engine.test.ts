@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { ClosedError } from '../../../../src/entries/core.js';
-import type { Stream, StreamRecord } from '../../../../src/entries/stream.js';
-import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
-import { infoOf } from '../samples.js';
-import { protocolError } from './fake-kafka.js';
-import { test } from './engine-fixtures.js';
+import { ClosedError } from '../../../../src/entries/core.ts';
+import type { Stream, StreamRecord } from '../../../../src/entries/stream.ts';
+import { kafkaStreams } from '../../../../src/entries/stream/kafka.ts';
+import { infoOf } from '../samples.ts';
+import { protocolError } from './fake-kafka.ts';
+import { test } from './engine-fixtures.ts';
 
 async function dataOf(records: AsyncIterable<StreamRecord>): Promise<unknown[]> {
   const all = [];

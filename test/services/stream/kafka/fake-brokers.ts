@@ -1,6 +1,6 @@
-import { deferred, sleep } from '../../../../src/base/waiting/index.js';
-import type { Broker, ProducingBroker } from '../../../../src/services/stream/kafka/cluster.js';
-import type { FakeKafka } from './fake-kafka.js';
+import { deferred, sleep } from '../../../../src/base/waiting/index.ts';
+import type { Broker, ProducingBroker } from '../../../../src/services/stream/kafka/cluster.ts';
+import type { FakeKafka } from './fake-kafka.ts';
 
 type Produce = Parameters<ProducingBroker['produce']>[0];
 type Batch = Produce['topicData'][0]['partitions'][0];

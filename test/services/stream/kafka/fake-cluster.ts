@@ -1,6 +1,6 @@
-import { sleep } from '../../../../src/base/waiting/index.js';
-import type { Broker, Cluster } from '../../../../src/services/stream/kafka/cluster.js';
-import type { FakeKafka } from './fake-kafka.js';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import type { Broker, Cluster } from '../../../../src/services/stream/kafka/cluster.ts';
+import type { FakeKafka } from './fake-kafka.ts';
 
 function refuse(type: string): never {
   throw Object.assign(new Error(type), { type });

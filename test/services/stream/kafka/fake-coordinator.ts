@@ -1,7 +1,7 @@
-import { deferred, sleepInBackground, type Deferred } from '../../../../src/base/waiting/index.js';
-import type { KafkaConnection } from '../../../../src/entries/stream/kafka.js';
-import type { Address, BrokerFactory, GroupBroker } from '../../../../src/services/stream/kafka/broker-link.js';
-import type { FakeKafka } from './fake-kafka.js';
+import { deferred, sleepInBackground, type Deferred } from '../../../../src/base/waiting/index.ts';
+import type { KafkaConnection } from '../../../../src/entries/stream/kafka.ts';
+import type { Address, BrokerFactory, GroupBroker } from '../../../../src/services/stream/kafka/broker-link.ts';
+import type { FakeKafka } from './fake-kafka.ts';
 
 interface Member {
   readonly sessionTimeout: number;

@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events';
-import type { Clock } from '../../../../src/entries/core.js';
-import type * as Kafka from '../../../../src/entries/stream/kafka.js';
-import { FakeBrokers } from './fake-brokers.js';
-import { FakeCluster } from './fake-cluster.js';
-import { FakeCoordinator } from './fake-coordinator.js';
+import type { Clock } from '../../../../src/entries/core.ts';
+import type * as Kafka from '../../../../src/entries/stream/kafka.ts';
+import { FakeBrokers } from './fake-brokers.ts';
+import { FakeCluster } from './fake-cluster.ts';
+import { FakeCoordinator } from './fake-coordinator.ts';
 
 /** The error that kafkajs throws for a protocol error code. */
 export function protocolError(type: string): Error {

@@ -1,9 +1,9 @@
 import { describe, expect } from 'vitest';
-import { deferred, sleep } from '../../../../src/base/waiting/index.js';
-import type { Assignment, GroupMember } from '../../../../src/entries/stream.js';
-import { range } from '../../jobs/world.js';
-import { test } from './engine-fixtures.js';
-import { protocolError } from './fake-kafka.js';
+import { deferred, sleep } from '../../../../src/base/waiting/index.ts';
+import type { Assignment, GroupMember } from '../../../../src/entries/stream.ts';
+import { range } from '../../jobs/world.ts';
+import { test } from './engine-fixtures.ts';
+import { protocolError } from './fake-kafka.ts';
 
 type World = Parameters<Parameters<typeof test>[1]>[0];
 

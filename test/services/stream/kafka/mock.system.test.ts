@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import Sqlite from 'libsql';
 import { afterAll, beforeAll, describe, it, vi, type ExpectStatic } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.js';
-import { systemClock } from '../../../../src/entries/core.js';
-import { sqliteDatabase } from '../../../../src/entries/sql.js';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import { systemClock } from '../../../../src/entries/core.ts';
+import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 import type {
   ConsumeOptions,
   Delivery,
@@ -11,11 +11,11 @@ import type {
   Stream,
   StreamRecord,
   Streams,
-} from '../../../../src/entries/stream.js';
-import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { buildKafkaMock, realKafka, type KafkaMock } from '../../../support/servers/kafka.js';
-import { until } from '../../../support/until.js';
+} from '../../../../src/entries/stream.ts';
+import { kafkaStreams } from '../../../../src/entries/stream/kafka.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { buildKafkaMock, realKafka, type KafkaMock } from '../../../support/servers/kafka.ts';
+import { until } from '../../../support/until.ts';
 
 // The mock delays each new group by three seconds, and each rebalance by most of a session timeout.
 vi.setConfig({ maxConcurrency: 9 });

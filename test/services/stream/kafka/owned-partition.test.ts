@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { OwnedPartition } from '../../../../src/services/stream/kafka/owned-partition.js';
-import { readCommits, toMetadata, type KafkaCommit } from '../../../../src/services/stream/kafka/commits.js';
-import { never } from '../../jobs/world.js';
-import type { Assignment } from '../../../../src/services/stream/engine.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { OwnedPartition } from '../../../../src/services/stream/kafka/owned-partition.ts';
+import { readCommits, toMetadata, type KafkaCommit } from '../../../../src/services/stream/kafka/commits.ts';
+import { never } from '../../jobs/world.ts';
+import type { Assignment } from '../../../../src/services/stream/engine.ts';
 
 const STORED = { offset: 5, token: 41, isCopy: true, seek: { id: 'old', offset: 2 } };
 const staleGeneration = () => Object.assign(new Error('refused'), { type: 'ILLEGAL_GENERATION' });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { FinalError, type Stream } from '../../../../src/entries/stream.js';
-import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { range } from '../../jobs/world.js';
-import { test } from './engine-fixtures.js';
-import { FakeKafka, protocolError } from './fake-kafka.js';
+import { FinalError, type Stream } from '../../../../src/entries/stream.ts';
+import { kafkaStreams } from '../../../../src/entries/stream/kafka.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { range } from '../../jobs/world.ts';
+import { test } from './engine-fixtures.ts';
+import { FakeKafka, protocolError } from './fake-kafka.ts';
 
 /** The data in a partition. With two partitions, the key `a` is in partition 0, and `d` in partition 1. */
 function stored(kafka: FakeKafka, partition = 0, topic = 'orders'): unknown[] {

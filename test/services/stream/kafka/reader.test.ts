@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Reader } from '../../../../src/services/stream/kafka/reader.js';
-import { Topics } from '../../../../src/services/stream/kafka/topics.js';
-import { drive } from '../../jobs/drive.js';
-import { range } from '../../jobs/world.js';
-import { infoOf } from '../samples.js';
-import { FakeKafka, protocolError } from './fake-kafka.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { Reader } from '../../../../src/services/stream/kafka/reader.ts';
+import { Topics } from '../../../../src/services/stream/kafka/topics.ts';
+import { drive } from '../../jobs/drive.ts';
+import { range } from '../../jobs/world.ts';
+import { infoOf } from '../samples.ts';
+import { FakeKafka, protocolError } from './fake-kafka.ts';
 
 /** Three partitions, each with `count` records. */
 function open(count = 3, bytes = 1) {

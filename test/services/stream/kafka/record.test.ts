@@ -1,9 +1,9 @@
 import kafkajs from 'kafkajs';
 import { describe, expect, it } from 'vitest';
-import type { StreamInfo } from '../../../../src/entries/stream.js';
-import type { KafkaMessage } from '../../../../src/entries/stream/kafka.js';
-import { murmur2, partitionOf, toStored } from '../../../../src/services/stream/kafka/record.js';
-import { toRecord } from '../../../../src/services/stream/record.js';
+import type { StreamInfo } from '../../../../src/entries/stream.ts';
+import type { KafkaMessage } from '../../../../src/entries/stream/kafka.ts';
+import { murmur2, partitionOf, toStored } from '../../../../src/services/stream/kafka/record.ts';
+import { toRecord } from '../../../../src/services/stream/record.ts';
 
 describe('Kafka key partitioning', () => {
   // From the tests of Kafka's Java client.

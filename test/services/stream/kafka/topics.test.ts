@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { readCommits, toMetadata } from '../../../../src/services/stream/kafka/commits.js';
-import { Topics } from '../../../../src/services/stream/kafka/topics.js';
-import { range } from '../../jobs/world.js';
-import { infoOf } from '../samples.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { readCommits, toMetadata } from '../../../../src/services/stream/kafka/commits.ts';
+import { Topics } from '../../../../src/services/stream/kafka/topics.ts';
+import { range } from '../../jobs/world.ts';
+import { infoOf } from '../samples.ts';
 
 function open() {
   const admin = {

@@ -1,8 +1,8 @@
 import kafkajs from 'kafkajs';
 import { describe, expect, it } from 'vitest';
-import type { KafkaClient } from '../../../../src/entries/stream/kafka.js';
-import { isWrapped } from '../../../../src/services/stream/kafka/cluster.js';
-import { test } from './engine-fixtures.js';
+import type { KafkaClient } from '../../../../src/entries/stream/kafka.ts';
+import { isWrapped } from '../../../../src/services/stream/kafka/cluster.ts';
+import { test } from './engine-fixtures.ts';
 
 describe('a wrapper that passes on `partitionAssigners`', () => {
   test('sends the appends if it wraps `producer`', async (world) => {

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Writer } from '../../../../src/services/stream/kafka/writer.js';
-import { range } from '../../jobs/world.js';
-import { infoOf, recordOf } from '../samples.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { Writer } from '../../../../src/services/stream/kafka/writer.ts';
+import { range } from '../../jobs/world.ts';
+import { infoOf, recordOf } from '../samples.ts';
 
 const LARGE = 'x'.repeat(300_000);
 const appendOf = (partition: number, ids: string, data?: string) => ({

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { unavailable } from '../../jobs/world.js';
-import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.js';
+import { unavailable } from '../../jobs/world.ts';
+import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.ts';
 
 const UNLIMITED = { max_bytes: -1, max_msgs: -1, max_msgs_per_subject: -1 };
 

@@ -1,19 +1,19 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { retryTemporary } from '../../../../src/base/waiting/index.js';
-import { connectNats } from '../../../../src/entries/coordination/nats.js';
-import { systemClock } from '../../../../src/entries/core.js';
-import type { Stream } from '../../../../src/entries/stream.js';
-import { connectNatsStreams } from '../../../../src/entries/stream/nats.js';
-import { streamEngineCases } from '../../../../src/entries/testing.js';
-import { numberedIds } from '../../../../src/tools/testing/conformance/stream/fixture.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startNatsCluster } from '../../../support/servers/nats.js';
-import { toArray } from '../../../support/to-array.js';
-import { until } from '../../../support/until.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { overlay } from '../world.js';
-import { connectRawClient, nameOf, open, urlOf } from './setup.js';
+import { retryTemporary } from '../../../../src/base/waiting/index.ts';
+import { connectNats } from '../../../../src/entries/coordination/nats.ts';
+import { systemClock } from '../../../../src/entries/core.ts';
+import type { Stream } from '../../../../src/entries/stream.ts';
+import { connectNatsStreams } from '../../../../src/entries/stream/nats.ts';
+import { streamEngineCases } from '../../../../src/entries/testing.ts';
+import { numberedIds } from '../../../../src/tools/testing/conformance/stream/fixture.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startNatsCluster } from '../../../support/servers/nats.ts';
+import { toArray } from '../../../support/to-array.ts';
+import { until } from '../../../support/until.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { overlay } from '../world.ts';
+import { connectRawClient, nameOf, open, urlOf } from './setup.ts';
 
 describe.runIf(isInstalled('nats'))('streams on a NATS cluster', () => {
   let cluster: Awaited<ReturnType<typeof startNatsCluster>>;

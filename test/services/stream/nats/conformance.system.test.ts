@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import { connectNatsStreams } from '../../../../src/entries/stream/nats.js';
-import { streamEngineCases } from '../../../../src/entries/testing.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startNats, type NatsServer } from '../../../support/servers/nats.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { urlOf } from './setup.js';
+import { connectNatsStreams } from '../../../../src/entries/stream/nats.ts';
+import { streamEngineCases } from '../../../../src/entries/testing.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startNats, type NatsServer } from '../../../support/servers/nats.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { urlOf } from './setup.ts';
 
 describe.runIf(isInstalled('nats'))('streams on a single NATS server', () => {
   let server: NatsServer;

@@ -1,22 +1,22 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { memoryStore } from '../../../../src/entries/coordination.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { streamEngineCases, VirtualClock } from '../../../../src/entries/testing.js';
-import { connectNatsStreams } from '../../../../src/services/stream/nats/connect.js';
-import { NatsStreamEngine } from '../../../../src/services/stream/nats/engine.js';
+import { memoryStore } from '../../../../src/entries/coordination.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { streamEngineCases, VirtualClock } from '../../../../src/entries/testing.ts';
+import { connectNatsStreams } from '../../../../src/services/stream/nats/connect.ts';
+import { NatsStreamEngine } from '../../../../src/services/stream/nats/engine.ts';
 import {
   dataOfSize,
   idsOf,
   numberedIds,
   createRecords,
   StreamFixture,
-} from '../../../../src/tools/testing/conformance/stream/fixture.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { drive } from '../../jobs/drive.js';
-import { unavailable } from '../../jobs/world.js';
-import { infoOf, recordOf } from '../samples.js';
-import { FakeJetStream } from './fake-jetstream.js';
-import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.js';
+} from '../../../../src/tools/testing/conformance/stream/fixture.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { drive } from '../../jobs/drive.ts';
+import { unavailable } from '../../jobs/world.ts';
+import { infoOf, recordOf } from '../samples.ts';
+import { FakeJetStream } from './fake-jetstream.ts';
+import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.ts';
 
 const clock = new VirtualClock(0, 1.8e12);
 

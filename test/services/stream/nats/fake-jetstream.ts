@@ -1,7 +1,7 @@
 import { JetStreamApiError, type StreamConfig } from '@nats-io/jetstream';
 import { headers, type MsgHdrs } from '@nats-io/transport-node';
-import { ClosedError, type Clock } from '../../../../src/entries/core.js';
-import { toMap, type Server } from '../../../../src/services/stream/nats/server.js';
+import { ClosedError, type Clock } from '../../../../src/entries/core.ts';
+import { toMap, type Server } from '../../../../src/services/stream/nats/server.ts';
 
 interface StoredMessage {
   readonly subject: string;

@@ -1,9 +1,9 @@
 import { onTestFinished, vi } from 'vitest';
-import { memoryStore } from '../../../../src/entries/coordination.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { NatsStreamEngine } from '../../../../src/services/stream/nats/engine.js';
-import { StreamFixture } from '../../../../src/tools/testing/conformance/stream/fixture.js';
-import { FakeJetStream } from './fake-jetstream.js';
+import { memoryStore } from '../../../../src/entries/coordination.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { NatsStreamEngine } from '../../../../src/services/stream/nats/engine.ts';
+import { StreamFixture } from '../../../../src/tools/testing/conformance/stream/fixture.ts';
+import { FakeJetStream } from './fake-jetstream.ts';
 
 /** A JetStream API error with the given code. */
 export const jetStreamError = (code: number): Error => Object.assign(new Error(`error ${code}`), { code });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { plainDraft, plainRecord, versionedRecords } from '../../../../src/services/stream/nats/format.js';
+import { plainDraft, plainRecord, versionedRecords } from '../../../../src/services/stream/nats/format.ts';
 
 const MESSAGE = { subject: 's.k', sequence: 3, time: 5, payload: Uint8Array.of(49) };
 

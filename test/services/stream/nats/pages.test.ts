@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { readPage } from '../../../../src/services/stream/nats/pages.js';
-import { infoOf } from '../samples.js';
+import { readPage } from '../../../../src/services/stream/nats/pages.ts';
+import { infoOf } from '../samples.ts';
 
 const FULL = { first: 1, last: 3, messages: 3, bytes: 30 };
 

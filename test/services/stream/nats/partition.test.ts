@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Partition } from '../../../../src/services/stream/nats/partition.js';
-import { infoOf } from '../samples.js';
-import { jetStreamError } from './fixtures.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { Partition } from '../../../../src/services/stream/nats/partition.ts';
+import { infoOf } from '../samples.ts';
+import { jetStreamError } from './fixtures.ts';
 
 const stateOf = (last: number, leader = 'a') => ({
   config: { num_replicas: 3 },

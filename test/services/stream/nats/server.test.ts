@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Server } from '../../../../src/services/stream/nats/server.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { Server } from '../../../../src/services/stream/nats/server.ts';
 
 const RANGE = { from: 11, count: 3, subject: 'key' };
 

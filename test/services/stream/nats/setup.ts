@@ -1,10 +1,10 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { onTestFinished } from 'vitest';
-import { systemClock } from '../../../../src/entries/core.js';
-import type { StreamInfo } from '../../../../src/entries/stream.js';
-import { connectNatsStreams, type NatsStreamsOptions } from '../../../../src/entries/stream/nats.js';
-import { StreamFixture } from '../../../../src/tools/testing/conformance/stream/fixture.js';
+import { systemClock } from '../../../../src/entries/core.ts';
+import type { StreamInfo } from '../../../../src/entries/stream.ts';
+import { connectNatsStreams, type NatsStreamsOptions } from '../../../../src/entries/stream/nats.ts';
+import { StreamFixture } from '../../../../src/tools/testing/conformance/stream/fixture.ts';
 
 export const urlOf = ({ port }: { readonly port: number }): string => `nats://127.0.0.1:${port}`;
 

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { DEDUPE_WINDOW_MS } from '../../../../src/services/stream/engine.js';
-import { findDeleted } from '../../../../src/services/stream/nats/keys.js';
-import { idsOf, numberedIds } from '../../../../src/tools/testing/conformance/stream/fixture.js';
-import { unavailable } from '../../jobs/world.js';
-import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.js';
+import { DEDUPE_WINDOW_MS } from '../../../../src/services/stream/engine.ts';
+import { findDeleted } from '../../../../src/services/stream/nats/keys.ts';
+import { idsOf, numberedIds } from '../../../../src/tools/testing/conformance/stream/fixture.ts';
+import { unavailable } from '../../jobs/world.ts';
+import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.ts';
 
 /** A versioned stream whose key `k` has one message for each id. */
 async function withKey(ids: Iterable<string> = 'abc', replicas = 1) {

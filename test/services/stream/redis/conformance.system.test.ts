@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe } from 'vitest';
-import { connectRedisStreams } from '../../../../src/entries/stream/redis.js';
-import { streamEngineCases } from '../../../../src/entries/testing.js';
-import { budget } from '../../../support/budget.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis, startRedisCluster } from '../../../support/servers/redis.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { connectRedisStreams } from '../../../../src/entries/stream/redis.ts';
+import { streamEngineCases } from '../../../../src/entries/testing.ts';
+import { budget } from '../../../support/budget.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startRedis, startRedisCluster } from '../../../support/servers/redis.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
 
 const guide = readFileSync('docs/guide/engines/stream-redis.md', 'utf8');
 const USER = /^ACL SETUSER (.*)$/m.exec(guide)![1]!.split(' ');

@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { RedisStreamEngine } from '../../../../src/services/stream/redis/engine.js';
-import { range } from '../../jobs/world.js';
-import { mockScript } from '../../engine-client/mocked-script.js';
-import { infoOf, recordOf } from '../samples.js';
-import { memoryStore } from '../../../../src/entries/coordination.js';
+import { RedisStreamEngine } from '../../../../src/services/stream/redis/engine.ts';
+import { range } from '../../jobs/world.ts';
+import { mockScript } from '../../engine-client/mocked-script.ts';
+import { infoOf, recordOf } from '../samples.ts';
+import { memoryStore } from '../../../../src/entries/coordination.ts';
 
 function open() {
   const script = mockScript();

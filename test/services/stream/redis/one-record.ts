@@ -1,6 +1,6 @@
 // Appends a record, waits until a group has handled it, and exits without closing the connections.
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { connectRedisStreams } from '../../../../src/entries/stream/redis.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { connectRedisStreams } from '../../../../src/entries/stream/redis.ts';
 
 const stream = (await connectRedisStreams({ url: process.argv[2]! })).stream<number>('s');
 const handled = deferred<number>();

@@ -1,15 +1,15 @@
 import { spawnSync } from 'node:child_process';
 import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Stream, StreamOptions, Streams } from '../../../../src/entries/stream.js';
-import { connectRedisStreams, type RedisStreamsOptions } from '../../../../src/entries/stream/redis.js';
-import { isThorough } from '../../../support/budget.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis, startRedisCluster, startSentinels, untilReplicated } from '../../../support/servers/redis.js';
-import { writeTlsFiles } from '../../../support/servers/tls-files.js';
-import { bundledForTests } from '../../../e2e/process/bundle.js';
-import { freePorts } from '../../../e2e/process/free-ports.js';
-import { until } from '../../../support/until.js';
+import type { Stream, StreamOptions, Streams } from '../../../../src/entries/stream.ts';
+import { connectRedisStreams, type RedisStreamsOptions } from '../../../../src/entries/stream/redis.ts';
+import { isThorough } from '../../../support/budget.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startRedis, startRedisCluster, startSentinels, untilReplicated } from '../../../support/servers/redis.ts';
+import { writeTlsFiles } from '../../../support/servers/tls-files.ts';
+import { bundledForTests } from '../../../e2e/process/bundle.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { until } from '../../../support/until.ts';
 
 const [META, RECORDS] = ['quorate:stream:s', 'quorate:stream:s:0'];
 const program = bundledForTests(['test/services/stream/redis/one-record.ts']);

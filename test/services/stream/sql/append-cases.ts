@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { sqlStreams } from '../../../../src/entries/stream/sql.js';
-import type { DatabaseFixture } from '../../transaction/databases.js';
-import { dataOf, intercepted, newName, streamOn } from './fixtures.js';
+import { sqlStreams } from '../../../../src/entries/stream/sql.ts';
+import type { DatabaseFixture } from '../../transaction/databases.ts';
+import { dataOf, intercepted, newName, streamOn } from './fixtures.ts';
 
 const versioned = { versioned: true };
 

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe } from 'vitest';
-import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stream/sql.js';
-import { streamEngineCases } from '../../../../src/entries/testing.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
-import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
-import { isHeavy } from '../../jobs/sql/fixtures.js';
-import { onEachServer, onSqlite } from '../../transaction/databases.js';
+import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stream/sql.ts';
+import { streamEngineCases } from '../../../../src/entries/testing.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.ts';
+import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.ts';
+import { isHeavy } from '../../jobs/sql/fixtures.ts';
+import { onEachServer, onSqlite } from '../../transaction/databases.ts';
 
 onSqlite('the SQL stream engine', (here) => {
   const open = () => sqlStreams({ database: here.database }).engine;

@@ -1,8 +1,8 @@
-import { sqlStreams } from '../../../../src/entries/stream/sql.js';
-import { streamEngineCases } from '../../../../src/entries/testing.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { isHeavy } from '../../jobs/sql/fixtures.js';
-import { onSqlite } from '../../transaction/databases.js';
+import { sqlStreams } from '../../../../src/entries/stream/sql.ts';
+import { streamEngineCases } from '../../../../src/entries/testing.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { isHeavy } from '../../jobs/sql/fixtures.ts';
+import { onSqlite } from '../../transaction/databases.ts';
 
 onSqlite('the SQL stream engine', (here) => {
   const open = () => sqlStreams({ database: here.database }).engine;

@@ -1,19 +1,19 @@
 import Sqlite from 'libsql';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { memoryStore } from '../../../../src/entries/coordination.js';
-import { sqliteDatabase, type Database } from '../../../../src/entries/sql.js';
-import { Aggregate, Streams } from '../../../../src/entries/stream.js';
-import { borrowConnections } from '../../../../src/io/sql/table-access.js';
-import { SqlSession } from '../../../../src/io/sql/session.js';
-import type { Append, StreamInfo } from '../../../../src/services/stream/engine.js';
-import { appendInOneStatement } from '../../../../src/services/stream/sql/append-postgres.js';
-import { appendPending } from '../../../../src/services/stream/sql/append.js';
-import { requireStream, seesLaterCommits } from '../../../../src/services/stream/sql/catalog.js';
-import { SqlStreamEngine } from '../../../../src/services/stream/sql/sql-engine.js';
-import type { StreamSession } from '../../../../src/services/stream/sql/tables.js';
-import { RowLockedError, lockVersions } from '../../../../src/services/stream/sql/versions.js';
-import { driverError, scriptedDatabase, type SqlResponses } from '../../transaction/scripted-database.js';
-import { infoOf, recordOf } from '../samples.js';
+import { memoryStore } from '../../../../src/entries/coordination.ts';
+import { sqliteDatabase, type Database } from '../../../../src/entries/sql.ts';
+import { Aggregate, Streams } from '../../../../src/entries/stream.ts';
+import { borrowConnections } from '../../../../src/io/sql/table-access.ts';
+import { SqlSession } from '../../../../src/io/sql/session.ts';
+import type { Append, StreamInfo } from '../../../../src/services/stream/engine.ts';
+import { appendInOneStatement } from '../../../../src/services/stream/sql/append-postgres.ts';
+import { appendPending } from '../../../../src/services/stream/sql/append.ts';
+import { requireStream, seesLaterCommits } from '../../../../src/services/stream/sql/catalog.ts';
+import { SqlStreamEngine } from '../../../../src/services/stream/sql/sql-engine.ts';
+import type { StreamSession } from '../../../../src/services/stream/sql/tables.ts';
+import { RowLockedError, lockVersions } from '../../../../src/services/stream/sql/versions.ts';
+import { driverError, scriptedDatabase, type SqlResponses } from '../../transaction/scripted-database.ts';
+import { infoOf, recordOf } from '../samples.ts';
 
 /** One record for each letter of `ids`. */
 function appendOf(ids: string, key: string | null = null, partition = 0): Append {

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import type { Database, Query } from '../../../../src/entries/sql.js';
-import { PositionTable } from '../../../../src/services/stream/groups/position-table.js';
-import { until } from '../../../support/until.js';
-import type { DatabaseFixture } from '../../transaction/databases.js';
-import { intercepted, newName, streamOn } from './fixtures.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import type { Database, Query } from '../../../../src/entries/sql.ts';
+import { PositionTable } from '../../../../src/services/stream/groups/position-table.ts';
+import { until } from '../../../support/until.ts';
+import type { DatabaseFixture } from '../../transaction/databases.ts';
+import { intercepted, newName, streamOn } from './fixtures.ts';
 
 export function exactlyOnceCases(fixture: DatabaseFixture): void {
   /** Creates a stream with three records, and a table for the handlers' writes. */

@@ -1,9 +1,9 @@
 import { onTestFinished } from 'vitest';
-import type { Database } from '../../../../src/entries/sql.js';
-import type { Stream, StreamOptions } from '../../../../src/entries/stream.js';
-import { sqlStreams } from '../../../../src/entries/stream/sql.js';
+import type { Database } from '../../../../src/entries/sql.ts';
+import type { Stream, StreamOptions } from '../../../../src/entries/stream.ts';
+import { sqlStreams } from '../../../../src/entries/stream/sql.ts';
 
-export { begin, intercepted } from '../../jobs/sql/fixtures.js';
+export { begin, intercepted } from '../../jobs/sql/fixtures.ts';
 
 let streamCount = 0;
 

@@ -1,6 +1,6 @@
-import { onEachServer } from '../../transaction/databases.js';
-import { appendCases } from './append-cases.js';
-import { exactlyOnceCases } from './exactly-once-cases.js';
+import { onEachServer } from '../../transaction/databases.ts';
+import { appendCases } from './append-cases.ts';
+import { exactlyOnceCases } from './exactly-once-cases.ts';
 
 onEachServer('exactly-once consumers', exactlyOnceCases);
 onEachServer('appends in a transaction', appendCases);

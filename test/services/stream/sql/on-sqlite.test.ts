@@ -1,6 +1,6 @@
-import { onSqlite } from '../../transaction/databases.js';
-import { appendCases } from './append-cases.js';
-import { exactlyOnceCases } from './exactly-once-cases.js';
+import { onSqlite } from '../../transaction/databases.ts';
+import { appendCases } from './append-cases.ts';
+import { exactlyOnceCases } from './exactly-once-cases.ts';
 
 onSqlite('exactly-once consumers', exactlyOnceCases);
 onSqlite('appends in a transaction', appendCases);

@@ -1,13 +1,13 @@
 import pg from 'pg';
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { postgresDatabase } from '../../../../src/entries/sql.js';
-import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stream/sql.js';
-import type { RecordPage } from '../../../../src/services/stream/engine.js';
-import { SqlStreamEngine } from '../../../../src/services/stream/sql/sql-engine.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
-import { begin, dataOf, intercepted, newName, streamOn } from './fixtures.js';
+import { postgresDatabase } from '../../../../src/entries/sql.ts';
+import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stream/sql.ts';
+import type { RecordPage } from '../../../../src/services/stream/engine.ts';
+import { SqlStreamEngine } from '../../../../src/services/stream/sql/sql-engine.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.ts';
+import { begin, dataOf, intercepted, newName, streamOn } from './fixtures.ts';
 
 describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {
   let server: PostgresServer;

@@ -1,9 +1,9 @@
 import Sqlite from 'libsql';
 import { describe, expect, it } from 'vitest';
-import { memoryStore } from '../../../../src/entries/coordination.js';
-import { sqliteDatabase } from '../../../../src/entries/sql.js';
-import { sqlStreams } from '../../../../src/entries/stream/sql.js';
-import { dataOf, streamOn } from './fixtures.js';
+import { memoryStore } from '../../../../src/entries/coordination.ts';
+import { sqliteDatabase } from '../../../../src/entries/sql.ts';
+import { sqlStreams } from '../../../../src/entries/stream/sql.ts';
+import { dataOf, streamOn } from './fixtures.ts';
 
 const inMemory = () => sqliteDatabase(new Sqlite(':memory:'));
 

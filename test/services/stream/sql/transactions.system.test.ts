@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { onEachServer } from '../../transaction/databases.js';
-import { begin, dataOf, intercepted, newName, streamOn } from './fixtures.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { onEachServer } from '../../transaction/databases.ts';
+import { begin, dataOf, intercepted, newName, streamOn } from './fixtures.ts';
 
 const versioned = { versioned: true };
 const REPEATABLE_READ = 'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ';

@@ -1,5 +1,5 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { systemClock } from '../../../../src/entries/core.js';
+import { systemClock } from '../../../../src/entries/core.ts';
 import {
   AtBranches,
   openCoordinator,
@@ -8,11 +8,11 @@ import {
   type BranchWork,
   type Query,
   type Step,
-} from '../../../../src/entries/transaction.js';
-import type { DatabaseFixture } from '../databases.js';
-import { withClock } from '../intercept.js';
-import { Latch } from '../latch.js';
-import { TestCoordinator } from '../test-coordinator.js';
+} from '../../../../src/entries/transaction.ts';
+import type { DatabaseFixture } from '../databases.ts';
+import { withClock } from '../intercept.ts';
+import { Latch } from '../latch.ts';
+import { TestCoordinator } from '../test-coordinator.ts';
 
 export function branchCases(fixture: DatabaseFixture): void {
   const coordinator = new TestCoordinator();

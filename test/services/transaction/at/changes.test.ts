@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { changedByOthers, planRepairs, type Change } from '../../../../src/services/transaction/at/changes.js';
-import type { TrackedTable } from '../../../../src/services/transaction/at/dialect.js';
+import { changedByOthers, planRepairs, type Change } from '../../../../src/services/transaction/at/changes.ts';
+import type { TrackedTable } from '../../../../src/services/transaction/at/dialect.ts';
 
 const table = {} as TrackedTable;
 

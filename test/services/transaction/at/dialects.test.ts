@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Column, Dialect, TrackedTable } from '../../../../src/services/transaction/at/dialect.js';
-import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.js';
-import { postgres } from '../../../../src/services/transaction/at/dialects/postgres.js';
-import { parseName } from '../../../../src/services/transaction/at/names.js';
-import { driverError, scriptedDatabase, type SqlResponses } from '../scripted-database.js';
+import type { Column, Dialect, TrackedTable } from '../../../../src/services/transaction/at/dialect.ts';
+import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.ts';
+import { postgres } from '../../../../src/services/transaction/at/dialects/postgres.ts';
+import { parseName } from '../../../../src/services/transaction/at/names.ts';
+import { driverError, scriptedDatabase, type SqlResponses } from '../scripted-database.ts';
 
 const column = (name: string, more: Partial<Column> = {}): Column => ({
   name,

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { postgres } from '../../../../src/services/transaction/at/dialects/postgres.js';
-import { releaseChanges, mergeTableAliases } from '../../../../src/services/transaction/at/log.js';
-import { parseName } from '../../../../src/services/transaction/at/names.js';
-import { scriptedDatabase } from '../scripted-database.js';
+import { postgres } from '../../../../src/services/transaction/at/dialects/postgres.ts';
+import { releaseChanges, mergeTableAliases } from '../../../../src/services/transaction/at/log.ts';
+import { parseName } from '../../../../src/services/transaction/at/names.ts';
+import { scriptedDatabase } from '../scripted-database.ts';
 
 it.each(['quorate_undo', 'quorate_undo_x'])(
   '`releaseChanges` deletes each of 1003 changes from %s exactly once',

@@ -1,11 +1,11 @@
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { seededRandom } from '../../../../src/base/core/random.js';
-import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.js';
-import { isThorough, seedsFor } from '../../../support/budget.js';
-import type { DatabaseFixture } from '../databases.js';
-import { tableHelpers } from './tables.js';
+import { seededRandom } from '../../../../src/base/core/random.ts';
+import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.ts';
+import { isThorough, seedsFor } from '../../../support/budget.ts';
+import type { DatabaseFixture } from '../databases.ts';
+import { tableHelpers } from './tables.ts';
 
 export function logicCases(fixture: DatabaseFixture): void {
   const { dialect } = fixture;

@@ -1,12 +1,12 @@
 import Sqlite from 'libsql';
 import { expect, it } from 'vitest';
-import { AtBranches, sqliteDatabase } from '../../../../src/entries/transaction.js';
-import { columnOf, type Dialect } from '../../../../src/services/transaction/at/dialect.js';
-import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.js';
-import { alterImages } from '../../../../src/services/transaction/at/images.js';
-import { parseName } from '../../../../src/services/transaction/at/names.js';
-import { describeTable, hasChangedColumns } from '../../../../src/services/transaction/at/tracked-table.js';
-import { scriptedDatabase } from '../scripted-database.js';
+import { AtBranches, sqliteDatabase } from '../../../../src/entries/transaction.ts';
+import { columnOf, type Dialect } from '../../../../src/services/transaction/at/dialect.ts';
+import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.ts';
+import { alterImages } from '../../../../src/services/transaction/at/images.ts';
+import { parseName } from '../../../../src/services/transaction/at/names.ts';
+import { describeTable, hasChangedColumns } from '../../../../src/services/transaction/at/tracked-table.ts';
+import { scriptedDatabase } from '../scripted-database.ts';
 
 /** Reads "*a b:text" as the key a of type int, and the column b of type text. */
 const columnsIn = (text: string, prefix = '') =>

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseName } from '../../../../src/services/transaction/at/names.js';
+import { parseName } from '../../../../src/services/transaction/at/names.ts';
 
 it.each([
   ['postgres', 'Shop.OrderLines', 'shop.orderlines', '"shop"."orderlines"'],

@@ -1,7 +1,7 @@
-import { onEachServer } from '../databases.js';
-import { branchCases } from './branch-cases.js';
-import { logicCases } from './logic-cases.js';
-import { operationCases } from './operation-cases.js';
+import { onEachServer } from '../databases.ts';
+import { branchCases } from './branch-cases.ts';
+import { logicCases } from './logic-cases.ts';
+import { operationCases } from './operation-cases.ts';
 
 onEachServer('an AT branch', branchCases);
 onEachServer('AT under migrations and settings', operationCases);

@@ -1,4 +1,4 @@
-import { onSqlite } from '../databases.js';
-import { logicCases } from './logic-cases.js';
+import { onSqlite } from '../databases.ts';
+import { logicCases } from './logic-cases.ts';
 
 onSqlite('AT undo on tables with triggers and constraints', logicCases);

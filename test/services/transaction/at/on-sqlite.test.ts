@@ -1,6 +1,6 @@
-import { onSqlite } from '../databases.js';
-import { branchCases } from './branch-cases.js';
-import { operationCases } from './operation-cases.js';
+import { onSqlite } from '../databases.ts';
+import { branchCases } from './branch-cases.ts';
+import { operationCases } from './operation-cases.ts';
 
 onSqlite('an AT branch', branchCases);
 onSqlite('AT under migrations and settings', operationCases);

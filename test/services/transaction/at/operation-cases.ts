@@ -1,9 +1,9 @@
 import { createPool, type PoolOptions } from 'mysql2/promise';
 import pg from 'pg';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock } from '../../../../src/base/core/system.js';
-import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.js';
-import type { DatabaseFixture } from '../databases.js';
+import { systemClock } from '../../../../src/base/core/system.ts';
+import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.ts';
+import type { DatabaseFixture } from '../databases.ts';
 
 export function operationCases(fixture: DatabaseFixture): void {
   const { dialect } = fixture;

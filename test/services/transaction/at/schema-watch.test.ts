@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../../src/entries/core.js';
-import type { Change } from '../../../../src/services/transaction/at/changes.js';
-import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.js';
-import type { Installer } from '../../../../src/services/transaction/at/installer.js';
-import { parseName, type TableName } from '../../../../src/services/transaction/at/names.js';
-import { SchemaWatch } from '../../../../src/services/transaction/at/schema-watch.js';
-import { driverError, scriptedDatabase } from '../scripted-database.js';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import type { Change } from '../../../../src/services/transaction/at/changes.ts';
+import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.ts';
+import type { Installer } from '../../../../src/services/transaction/at/installer.ts';
+import { parseName, type TableName } from '../../../../src/services/transaction/at/names.ts';
+import { SchemaWatch } from '../../../../src/services/transaction/at/schema-watch.ts';
+import { driverError, scriptedDatabase } from '../scripted-database.ts';
 
 const tables = ['x', 'y', 'z'].map((text) => parseName('mysql', text));
 

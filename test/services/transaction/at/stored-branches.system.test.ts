@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { AtBranches } from '../../../../src/entries/transaction.js';
-import { onEachDatabase } from '../databases.js';
-import { tableHelpers } from './tables.js';
+import { AtBranches } from '../../../../src/entries/transaction.ts';
+import { onEachDatabase } from '../databases.ts';
+import { tableHelpers } from './tables.ts';
 
 onEachDatabase('AT', (here) => {
   let at: AtBranches;

@@ -1,5 +1,5 @@
-import type { AtBranches, Row } from '../../../../src/entries/transaction.js';
-import type { DatabaseFixture } from '../databases.js';
+import type { AtBranches, Row } from '../../../../src/entries/transaction.ts';
+import type { DatabaseFixture } from '../databases.ts';
 
 /**
  * Returns helpers that run statements, dump tables and open branches.

@@ -1,14 +1,14 @@
 import Sqlite from 'libsql';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { AtBranches, sqliteDatabase } from '../../../../src/entries/transaction.js';
-import { readChanges } from '../../../../src/services/transaction/at/changes.js';
-import type { Dialect } from '../../../../src/services/transaction/at/dialect.js';
-import { sqlite as dialect } from '../../../../src/services/transaction/at/dialects/sqlite.js';
-import { Installer } from '../../../../src/services/transaction/at/installer.js';
-import { parseName } from '../../../../src/services/transaction/at/names.js';
-import { describeTable } from '../../../../src/services/transaction/at/tracked-table.js';
-import { Undo } from '../../../../src/services/transaction/at/undo.js';
-import { driverError } from '../scripted-database.js';
+import { AtBranches, sqliteDatabase } from '../../../../src/entries/transaction.ts';
+import { readChanges } from '../../../../src/services/transaction/at/changes.ts';
+import type { Dialect } from '../../../../src/services/transaction/at/dialect.ts';
+import { sqlite as dialect } from '../../../../src/services/transaction/at/dialects/sqlite.ts';
+import { Installer } from '../../../../src/services/transaction/at/installer.ts';
+import { parseName } from '../../../../src/services/transaction/at/names.ts';
+import { describeTable } from '../../../../src/services/transaction/at/tracked-table.ts';
+import { Undo } from '../../../../src/services/transaction/at/undo.ts';
+import { driverError } from '../scripted-database.ts';
 
 const context = { transaction: 't', branch: 'b', signal: new AbortController().signal };
 const x = parseName('sqlite', 'x');

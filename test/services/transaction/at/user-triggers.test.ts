@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { columnOf, type Dialect } from '../../../../src/services/transaction/at/dialect.js';
-import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.js';
-import { postgres } from '../../../../src/services/transaction/at/dialects/postgres.js';
-import { parseName } from '../../../../src/services/transaction/at/names.js';
-import { triggerWarnings, onlyObstructsUndo } from '../../../../src/services/transaction/at/user-triggers.js';
+import { columnOf, type Dialect } from '../../../../src/services/transaction/at/dialect.ts';
+import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.ts';
+import { postgres } from '../../../../src/services/transaction/at/dialects/postgres.ts';
+import { parseName } from '../../../../src/services/transaction/at/names.ts';
+import { triggerWarnings, onlyObstructsUndo } from '../../../../src/services/transaction/at/user-triggers.ts';
 
 const query = async () => [];
 const columns: Dialect['columns'] = async (_, { table }, of) =>

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { paxosCommit, threePhaseCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
-import { Cluster } from './cluster.js';
+import { paxosCommit, threePhaseCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.ts';
+import { Cluster } from './cluster.ts';
 
 const PROTOCOLS = [twoPhaseCommit(), threePhaseCommit(), paxosCommit({ acceptors: ['c'] })];
 const CHANGES = PROTOCOLS.flatMap((from) => PROTOCOLS.filter((to) => to !== from).map((to) => ({ from, to })));

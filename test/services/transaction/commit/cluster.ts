@@ -1,7 +1,7 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import type { NodeId, Transport } from '../../../../src/entries/core.js';
-import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import type { NodeId, Transport } from '../../../../src/entries/core.ts';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
 import {
   CommitNode,
   type AnyCommitProtocol,
@@ -9,8 +9,8 @@ import {
   type Ending,
   type Participant,
   type Vote,
-} from '../../../../src/entries/transaction/commit.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
 
 /** An in-memory participant that survives crashes of its node and records all calls. */
 class Ledger implements Participant {

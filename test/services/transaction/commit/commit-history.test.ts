@@ -4,7 +4,7 @@ import {
   findInHistory,
   historyEntries,
   addToHistory,
-} from '../../../../src/services/transaction/commit/commit-history.js';
+} from '../../../../src/services/transaction/commit/commit-history.ts';
 
 it('the commit history keeps at least the newest 10,000 entries, and evicts older entries', () => {
   const memory = emptyHistory<number>();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { twoPhaseCommit, type Vote } from '../../../../src/entries/transaction/commit.js';
-import { Machines } from './machines.js';
+import { twoPhaseCommit, type Vote } from '../../../../src/entries/transaction/commit.ts';
+import { Machines } from './machines.ts';
 
 /** Counts the messages and forced writes of one transaction. */
 function costOf(votes: Readonly<Record<string, Vote>>): { answer: string; messages: number; forced: number } {

@@ -1,14 +1,14 @@
 import { expect, it, vi } from 'vitest';
-import { NOTHING, type Input } from '../../../../src/entries/core.js';
-import { exploreMachines } from '../../../../src/entries/testing.js';
+import { NOTHING, type Input } from '../../../../src/entries/core.ts';
+import { exploreMachines } from '../../../../src/entries/testing.ts';
 import {
   twoPhaseCommit,
   type AnyCommitProtocol,
   type CommitCommand,
   type DecisionRecord,
-} from '../../../../src/entries/transaction/commit.js';
-import { commitMachines, type CommitModelOptions } from '../../../stress/models/commit-machines.js';
-import { budget } from '../../../support/budget.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import { commitMachines, type CommitModelOptions } from '../../../stress/models/commit-machines.ts';
+import { budget } from '../../../support/budget.ts';
 
 type LogMessage = DecisionRecord & { readonly type: 'record' | 'recorded' };
 type LogState = { winner?: LogMessage };

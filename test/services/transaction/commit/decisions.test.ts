@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { NodeId } from '../../../../src/entries/core.js';
-import { RaftNode } from '../../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import type { NodeId } from '../../../../src/entries/core.ts';
+import { RaftNode } from '../../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
 import {
   DecisionTable,
   replicatedDecisions,
@@ -9,8 +9,8 @@ import {
   type CommitNode,
   type DecisionAnswer,
   type DecisionRecord,
-} from '../../../../src/entries/transaction/commit.js';
-import { Cluster } from './cluster.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import { Cluster } from './cluster.ts';
 
 const COORDINATORS = ['c', 'd', 'e'];
 const timing = { prepareTimeoutMs: 1000, retryMs: 100, coordinators: COORDINATORS };

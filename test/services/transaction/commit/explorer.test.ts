@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { exploreMachines } from '../../../../src/entries/testing.js';
-import { twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { commitMachines, type CommitModelOptions } from '../../../stress/models/commit-machines.js';
+import { exploreMachines } from '../../../../src/entries/testing.ts';
+import { twoPhaseCommit } from '../../../../src/entries/transaction/commit.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { commitMachines, type CommitModelOptions } from '../../../stress/models/commit-machines.ts';
 
 /** One timer tick starts a round and the next times out: the smallest state space that covers every behaviour. */
 const protocol = twoPhaseCommit({ retryMs: 1, prepareTimeoutMs: 1 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { paxosCommit, twoPhaseCommit, type CommitNode } from '../../../../src/entries/transaction/commit.js';
-import { openAll, type Cluster } from './cluster.js';
+import { paxosCommit, twoPhaseCommit, type CommitNode } from '../../../../src/entries/transaction/commit.ts';
+import { openAll, type Cluster } from './cluster.ts';
 
 const participants = ['a', 'b'];
 const retry = { retry: true };

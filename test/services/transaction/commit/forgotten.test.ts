@@ -4,10 +4,10 @@ import {
   threePhaseCommit,
   twoPhaseCommit,
   type AnyCommitProtocol,
-} from '../../../../src/entries/transaction/commit.js';
-import { openRequests } from '../../../../src/io/requests/request.js';
-import { groupChannelName } from '../../../../src/io/driver/group.js';
-import { openAll, type Cluster } from './cluster.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import { openRequests } from '../../../../src/io/requests/request.ts';
+import { groupChannelName } from '../../../../src/io/driver/group.ts';
+import { openAll, type Cluster } from './cluster.ts';
 
 const participants = ['a', 'b'];
 const retry = { retry: true };

@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
-import { paxosCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
-import { committedAttempt } from '../../../../src/services/transaction/commit/two-phase/state.js';
-import { hasRememberedDecision } from '../../../../src/services/transaction/paxos-commit/state.js';
-import { recover } from './journal-fixtures.js';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.ts';
+import { paxosCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.ts';
+import { committedAttempt } from '../../../../src/services/transaction/commit/two-phase/state.ts';
+import { hasRememberedDecision } from '../../../../src/services/transaction/paxos-commit/state.ts';
+import { recover } from './journal-fixtures.ts';
 
 it('a multi-block checkpoint restores in-doubt transactions and operator settlements', async () => {
   const [protocol, store] = [twoPhaseCommit(), new MemoryStore()];

@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
-import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.ts';
 import {
   paxosCommit,
   threePhaseCommit,
   twoPhaseCommit,
   type AnyCommitProtocol,
-} from '../../../../src/entries/transaction/commit.js';
-import { Cluster } from './cluster.js';
-import { recover } from './journal-fixtures.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import { Cluster } from './cluster.ts';
+import { recover } from './journal-fixtures.ts';
 
 const protocols: [string, AnyCommitProtocol][] = [
   ['two-phase commit', twoPhaseCommit()],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { twoPhaseCommit, type DecisionLog } from '../../../../src/entries/transaction/commit.js';
-import { Cluster } from './cluster.js';
+import { twoPhaseCommit, type DecisionLog } from '../../../../src/entries/transaction/commit.ts';
+import { Cluster } from './cluster.ts';
 
 const protocol = twoPhaseCommit();
 const COMMIT = {

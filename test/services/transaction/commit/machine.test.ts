@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { threePhaseCommit, twoPhaseCommit, type CommitCommand } from '../../../../src/entries/transaction/commit.js';
+import { threePhaseCommit, twoPhaseCommit, type CommitCommand } from '../../../../src/entries/transaction/commit.ts';
 
 it('a coordinator that is also a participant commits only once its decision is durable', () => {
   const protocol = twoPhaseCommit();

@@ -1,10 +1,10 @@
-import { NOTHING, type Machine, type NodeId } from '../../../../src/entries/core.js';
+import { NOTHING, type Machine, type NodeId } from '../../../../src/entries/core.ts';
 import type {
   AnyCommitProtocol,
   CommitCommand,
   CommitOutput,
   Vote,
-} from '../../../../src/entries/transaction/commit.js';
+} from '../../../../src/entries/transaction/commit.ts';
 
 interface SentMessage {
   readonly from: NodeId;

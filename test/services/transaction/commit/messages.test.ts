@@ -4,7 +4,7 @@ import {
   twoPhaseCommit,
   type AnyCommitProtocol,
   type CommitCommand,
-} from '../../../../src/entries/transaction/commit.js';
+} from '../../../../src/entries/transaction/commit.ts';
 
 const participants = ['a', 'b', 'd'];
 

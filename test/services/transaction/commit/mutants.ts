@@ -1,4 +1,4 @@
-import type { Mutant } from '../../../support/mutants.js';
+import type { Mutant } from '../../../support/mutants.ts';
 
 const folder = 'services/transaction/commit';
 const explorer = 'test/services/transaction/commit/explorer.test.ts';

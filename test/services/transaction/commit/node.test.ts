@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { openRequests } from '../../../../src/entries/host.js';
-import { ClosedError } from '../../../../src/entries/core.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import { openRequests } from '../../../../src/entries/host.ts';
+import { ClosedError } from '../../../../src/entries/core.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
 import {
   CommitNode,
   CommitOperator,
@@ -9,8 +9,8 @@ import {
   threePhaseCommit,
   twoPhaseCommit,
   type AnyCommitProtocol,
-} from '../../../../src/entries/transaction/commit.js';
-import { Cluster } from './cluster.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import { Cluster } from './cluster.ts';
 
 describe('a CommitNode running two-phase commit', () => {
   it('commits on all participants when all vote yes', async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { budget, seedsFor } from '../../../support/budget.js';
-import { CONFIGURATIONS, OutcomeSimulation, type Configuration } from './outcome-simulation.js';
+import { budget, seedsFor } from '../../../support/budget.ts';
+import { CONFIGURATIONS, OutcomeSimulation, type Configuration } from './outcome-simulation.ts';
 
 it.each(Object.keys(CONFIGURATIONS) as Configuration[])(
   'every outcome that %s reports matches the committed data, despite faults and retries on any node',

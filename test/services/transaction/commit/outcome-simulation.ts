@@ -1,8 +1,8 @@
 /** Runs real `CommitNode`s with overlapping roles under faults, and compares every answer with the participants' data. */
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { isQuorateError, seededRandom, type NodeId } from '../../../../src/entries/core.js';
-import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { isQuorateError, seededRandom, type NodeId } from '../../../../src/entries/core.ts';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
 import {
   CommitNode,
   paxosCommit,
@@ -13,9 +13,9 @@ import {
   type DecisionLog,
   type DecisionRecord,
   type Participant,
-} from '../../../../src/entries/transaction/commit.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import type { Outcomes } from '../../../../src/services/transaction/commit/outcomes.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import type { Outcomes } from '../../../../src/services/transaction/commit/outcomes.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 /** The acceptors, or the nodes that have the decision log. The other nodes coordinate transactions too. */

@@ -4,10 +4,10 @@ import {
   threePhaseCommit,
   twoPhaseCommit,
   type AnyCommitProtocol,
-} from '../../../../src/entries/transaction/commit.js';
-import { outcomeOf, recordOutcome, recordWitnessed } from '../../../../src/services/transaction/commit/outcomes.js';
-import { Cluster } from './cluster.js';
-import { recover } from './journal-fixtures.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import { outcomeOf, recordOutcome, recordWitnessed } from '../../../../src/services/transaction/commit/outcomes.ts';
+import { Cluster } from './cluster.ts';
+import { recover } from './journal-fixtures.ts';
 
 const participants = ['a', 'b'];
 const never = (): Promise<never> => new Promise(() => {});

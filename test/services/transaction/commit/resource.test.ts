@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import type { Participant } from '../../../../src/services/transaction/commit/participant.js';
-import { BackgroundRetries } from '../../../../src/services/transaction/commit/background-retries.js';
-import { ResourceManager } from '../../../../src/services/transaction/commit/resource.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import type { Participant } from '../../../../src/services/transaction/commit/participant.ts';
+import { BackgroundRetries } from '../../../../src/services/transaction/commit/background-retries.ts';
+import { ResourceManager } from '../../../../src/services/transaction/commit/resource.ts';
 
 function start(given: Partial<Participant>) {
   const clock = new VirtualClock();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { threePhaseCommit, twoPhaseCommit, type Vote } from '../../../../src/entries/transaction/commit.js';
-import { Cluster } from './cluster.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { threePhaseCommit, twoPhaseCommit, type Vote } from '../../../../src/entries/transaction/commit.ts';
+import { Cluster } from './cluster.ts';
 
 it('a retry waits for a sole participant that is still preparing the first attempt', async () => {
   const [cluster, vote] = [new Cluster(), deferred<Vote>()];

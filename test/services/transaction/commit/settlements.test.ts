@@ -6,9 +6,9 @@ import {
   type AnyCommitProtocol,
   type CommitNode,
   type Settlement,
-} from '../../../../src/entries/transaction/commit.js';
-import { Settlements } from '../../../../src/services/transaction/commit/settlements.js';
-import { Cluster } from './cluster.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import { Settlements } from '../../../../src/services/transaction/commit/settlements.ts';
+import { Cluster } from './cluster.ts';
 
 const reason = 'ann: the shop will not come back';
 let cluster: Cluster;

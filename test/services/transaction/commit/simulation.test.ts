@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { threePhaseCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
-import { seedsFor } from '../../../support/budget.js';
-import { simulateCommits } from './simulation.js';
+import { threePhaseCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.ts';
+import { seedsFor } from '../../../support/budget.ts';
+import { simulateCommits } from './simulation.ts';
 
 const timing = { prepareTimeoutMs: 300, retryMs: 50 };
 

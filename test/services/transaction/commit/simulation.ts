@@ -1,13 +1,13 @@
-import { seededRandom, type NodeId } from '../../../../src/entries/core.js';
-import { InvariantViolation, simulate, type SimulatedHost } from '../../../../src/entries/testing.js';
+import { seededRandom, type NodeId } from '../../../../src/entries/core.ts';
+import { InvariantViolation, simulate, type SimulatedHost } from '../../../../src/entries/testing.ts';
 import type {
   AnyCommitProtocol,
   CommitCommand,
   CommitDecision,
   CommitOutput,
-} from '../../../../src/entries/transaction/commit.js';
-import type { JournalLost } from '../../../../src/services/transaction/commit/protocol.js';
-import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import type { JournalLost } from '../../../../src/services/transaction/commit/protocol.ts';
+import type { RunResult, SeededRun } from '../../../support/commands/simulations.ts';
 
 type Host = SimulatedHost<CommitCommand, unknown, unknown, null, unknown>;
 type Work = 'open' | 'prepared' | CommitDecision;

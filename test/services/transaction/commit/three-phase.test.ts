@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { exploreMachines } from '../../../../src/entries/testing.js';
+import { exploreMachines } from '../../../../src/entries/testing.ts';
 import {
   threePhaseCommit,
   threePhaseCommitThatMaySplit,
   type AnyCommitProtocol,
-} from '../../../../src/entries/transaction/commit.js';
-import { wasCommitted } from '../../../../src/services/transaction/commit/three-phase/state.js';
-import { budget } from '../../../support/budget.js';
-import { commitMachines, type CommitModelOptions } from '../../../stress/models/commit-machines.js';
-import { Cluster } from './cluster.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import { wasCommitted } from '../../../../src/services/transaction/commit/three-phase/state.ts';
+import { budget } from '../../../support/budget.ts';
+import { commitMachines, type CommitModelOptions } from '../../../stress/models/commit-machines.ts';
+import { Cluster } from './cluster.ts';
 
 const timing = { prepareTimeoutMs: 1000, retryMs: 100 };
 

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { twoPhaseCommit, type CommitNode } from '../../../../src/entries/transaction/commit.js';
-import { Latch } from '../latch.js';
-import { Cluster } from './cluster.js';
+import { twoPhaseCommit, type CommitNode } from '../../../../src/entries/transaction/commit.ts';
+import { Latch } from '../latch.ts';
+import { Cluster } from './cluster.ts';
 
 const quick = { protocol: twoPhaseCommit({ prepareTimeoutMs: 1000, retryMs: 100 }) };
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { FinalError, saga, type ParentStep, type StepContext } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { FinalError, saga, type ParentStep, type StepContext } from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 const MINUTE = 60_000;
 const refuse = () => Promise.reject(new FinalError('refused'));

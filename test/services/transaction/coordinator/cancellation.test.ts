@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { isQuorateError } from '../../../../src/entries/core.js';
-import { saga, type StepContext } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { isQuorateError } from '../../../../src/entries/core.ts';
+import { saga, type StepContext } from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 const cancelOn = ['cancel'];
 const untilAborted = ({ signal }: StepContext) =>

@@ -7,9 +7,9 @@ import {
   saga,
   sqliteDatabase,
   type Branch,
-} from '../../../../src/entries/transaction.js';
-import { preparedBranches } from '../../../../src/services/transaction/branch.js';
-import { Scene } from './scene.js';
+} from '../../../../src/entries/transaction.ts';
+import { preparedBranches } from '../../../../src/services/transaction/branch.ts';
+import { Scene } from './scene.ts';
 
 const KINDS = ['own', 'prepared', 'database'] as const;
 type Kind = (typeof KINDS)[number] | 'other fence';

@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../../src/entries/core.js';
+import { QuorateError } from '../../../../src/entries/core.ts';
 import {
   FinalError,
   saga,
   TransactionAbortedError,
   type TransactionStore,
-} from '../../../../src/entries/transaction.js';
-import { voters } from '../../../../src/services/transaction/branch.js';
-import { ABORT, CHILD_ENDED } from '../../../../src/services/transaction/records.js';
-import { Scene } from './scene.js';
+} from '../../../../src/entries/transaction.ts';
+import { voters } from '../../../../src/services/transaction/branch.ts';
+import { ABORT, CHILD_ENDED } from '../../../../src/services/transaction/records.ts';
+import { Scene } from './scene.ts';
 
 const [MINUTE, HOUR] = [60_000, 3_600_000];
 const SLOW = { pollMs: MINUTE, leaseMs: 4 * MINUTE };

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
-import { Latch } from '../latch.js';
-import { Scene } from './scene.js';
+import { FinalError, saga, type Step } from '../../../../src/entries/transaction.ts';
+import { Latch } from '../latch.ts';
+import { Scene } from './scene.ts';
 
 const never = () => new Promise<never>(() => {});
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { CodeChangeDetector } from '../../../../src/services/transaction/coordinator/code-change-detector.js';
-import type { SagaLedger } from '../../../../src/services/transaction/coordinator/ledger.js';
-import type { ExecutedStep } from '../../../../src/services/transaction/coordinator/step.js';
+import { CodeChangeDetector } from '../../../../src/services/transaction/coordinator/code-change-detector.ts';
+import type { SagaLedger } from '../../../../src/services/transaction/coordinator/ledger.ts';
+import type { ExecutedStep } from '../../../../src/services/transaction/coordinator/step.ts';
 
 /** The label of each stored step, and of the step that it followed. A label is a letter and a call count. */
 type Stored = Record<string, string | undefined>;

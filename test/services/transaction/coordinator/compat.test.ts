@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { InvalidOptionError } from '../../../../src/base/core/errors.js';
+import { InvalidOptionError } from '../../../../src/base/core/errors.ts';
 import {
   isUninitialized,
   recordSagaStart,
   startupEndFor,
-} from '../../../../src/services/transaction/coordinator/compat.js';
-import type { AnySaga } from '../../../../src/services/transaction/coordinator/saga.js';
-import type { Registration } from '../../../../src/services/transaction/coordinator/workers.js';
+} from '../../../../src/services/transaction/coordinator/compat.ts';
+import type { AnySaga } from '../../../../src/services/transaction/coordinator/saga.ts';
+import type { Registration } from '../../../../src/services/transaction/coordinator/workers.ts';
 
 const sagaOf = (version: number) => ({ name: 'order', options: { version } }) as AnySaga;
 const definition = sagaOf(2);

@@ -1,13 +1,13 @@
 import { expect, it, vi } from 'vitest';
-import { continueAsNew } from '../../../../src/services/transaction/coordinator/continuation.js';
+import { continueAsNew } from '../../../../src/services/transaction/coordinator/continuation.ts';
 import {
   withSlot,
   deduplicationKeyOf,
   eventRecordName,
-} from '../../../../src/services/transaction/coordinator/events.js';
-import type { SagaLedger } from '../../../../src/services/transaction/coordinator/ledger.js';
-import type { AnySaga } from '../../../../src/services/transaction/coordinator/saga.js';
-import type { StepRecord, TransactionStore } from '../../../../src/services/transaction/store/store.js';
+} from '../../../../src/services/transaction/coordinator/events.ts';
+import type { SagaLedger } from '../../../../src/services/transaction/coordinator/ledger.ts';
+import type { AnySaga } from '../../../../src/services/transaction/coordinator/saga.ts';
+import type { StepRecord, TransactionStore } from '../../../../src/services/transaction/store/store.ts';
 
 const record = (name: string, value: object) => ({ name, value: JSON.stringify(value) });
 

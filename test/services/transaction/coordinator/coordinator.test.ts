@@ -1,10 +1,10 @@
 import { beforeEach, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
-import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.js';
-import { ResultWaiters } from '../../../../src/services/transaction/coordinator/waiters.js';
-import { dyingStore, Scene } from './scene.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { FinalError, saga, type Step } from '../../../../src/entries/transaction.ts';
+import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.ts';
+import { ResultWaiters } from '../../../../src/services/transaction/coordinator/waiters.ts';
+import { dyingStore, Scene } from './scene.ts';
 
 let scene: Scene;
 beforeEach(() => {

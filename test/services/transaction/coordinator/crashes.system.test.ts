@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { RequestError } from '../../../../src/entries/host.js';
+import { RequestError } from '../../../../src/entries/host.ts';
 import {
   FinalError,
   saga,
@@ -7,9 +7,9 @@ import {
   type Branch,
   type Step,
   type StepContext,
-} from '../../../../src/entries/transaction.js';
-import { budget } from '../../../support/budget.js';
-import { dyingStore, Scene } from './scene.js';
+} from '../../../../src/entries/transaction.ts';
+import { budget } from '../../../support/budget.ts';
+import { dyingStore, Scene } from './scene.ts';
 
 /** A service that does each operation at most once, as with a fence, and whose answers may get lost. */
 class Service {

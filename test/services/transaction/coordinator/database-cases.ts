@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import { TimeoutError } from '../../../../src/entries/core.js';
+import { TimeoutError } from '../../../../src/entries/core.ts';
 import {
   BranchFence,
   FinalError,
@@ -11,8 +11,8 @@ import {
   type Query,
   type Step,
   type TransactionStore,
-} from '../../../../src/entries/transaction.js';
-import type { DatabaseFixture } from '../databases.js';
+} from '../../../../src/entries/transaction.ts';
+import type { DatabaseFixture } from '../databases.ts';
 
 export function sagaCases(fixture: DatabaseFixture): void {
   let fence: BranchFence;

@@ -1,10 +1,10 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { RequestError } from '../../../../src/entries/host.js';
-import { FinalError, saga, type Step, type TransactionStore } from '../../../../src/entries/transaction.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { dyingStore, Scene } from './scene.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { RequestError } from '../../../../src/entries/host.ts';
+import { FinalError, saga, type Step, type TransactionStore } from '../../../../src/entries/transaction.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { dyingStore, Scene } from './scene.ts';
 
 let scene: Scene;
 beforeEach(() => {

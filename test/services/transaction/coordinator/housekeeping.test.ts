@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { Housekeeping } from '../../../../src/services/transaction/coordinator/housekeeping.js';
-import type { CoordinatorSettings } from '../../../../src/services/transaction/coordinator/options.js';
-import type { AnySaga } from '../../../../src/services/transaction/coordinator/saga.js';
-import { Registrations } from '../../../../src/services/transaction/coordinator/workers.js';
+import { Housekeeping } from '../../../../src/services/transaction/coordinator/housekeeping.ts';
+import type { CoordinatorSettings } from '../../../../src/services/transaction/coordinator/options.ts';
+import type { AnySaga } from '../../../../src/services/transaction/coordinator/saga.ts';
+import { Registrations } from '../../../../src/services/transaction/coordinator/workers.ts';
 
 const OPENED_AT = 50_000;
 

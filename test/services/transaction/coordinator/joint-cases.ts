@@ -11,11 +11,11 @@ import {
   type Query,
   type Row,
   type Step,
-} from '../../../../src/entries/transaction.js';
-import { budget } from '../../../support/budget.js';
-import { cutConnection } from '../cut-connection.js';
-import type { DatabaseFixture } from '../databases.js';
-import { intercept, type Interceptor } from '../intercept.js';
+} from '../../../../src/entries/transaction.ts';
+import { budget } from '../../../support/budget.ts';
+import { cutConnection } from '../cut-connection.ts';
+import type { DatabaseFixture } from '../databases.ts';
+import { intercept, type Interceptor } from '../intercept.ts';
 
 /** Sagas whose store is in the database that their steps change. */
 export function jointCases(fixture: DatabaseFixture): void {

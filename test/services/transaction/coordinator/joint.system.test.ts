@@ -6,8 +6,8 @@ import {
   saga,
   TransactionTable,
   type Step,
-} from '../../../../src/entries/transaction.js';
-import { onEachServer } from '../databases.js';
+} from '../../../../src/entries/transaction.ts';
+import { onEachServer } from '../databases.ts';
 
 onEachServer('a saga whose store is in the same database as its steps', (here) => {
   it('operators can see a transaction while its slow first step is still running', async () => {

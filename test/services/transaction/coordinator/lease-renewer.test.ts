@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { saga } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { saga } from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 const never = () => new Promise<never>(() => {});
 

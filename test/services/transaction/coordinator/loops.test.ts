@@ -1,17 +1,17 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { resetWarnings } from '../../../../src/base/core/report.js';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { seededRandom, TimeoutError } from '../../../../src/entries/core.js';
-import { saga, type Coordinator, type StepContext, type VersionedStep } from '../../../../src/entries/transaction.js';
+import { resetWarnings } from '../../../../src/base/core/report.ts';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { seededRandom, TimeoutError } from '../../../../src/entries/core.ts';
+import { saga, type Coordinator, type StepContext, type VersionedStep } from '../../../../src/entries/transaction.ts';
 import {
   withSlot,
   deduplicationKeyOf,
   eventRecordName,
-} from '../../../../src/services/transaction/coordinator/events.js';
-import { firstCalls } from '../../../../src/services/transaction/branch.js';
-import { seedsFor } from '../../../support/budget.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { dyingStore, Scene } from './scene.js';
+} from '../../../../src/services/transaction/coordinator/events.ts';
+import { firstCalls } from '../../../../src/services/transaction/branch.ts';
+import { seedsFor } from '../../../support/budget.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { dyingStore, Scene } from './scene.ts';
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;

@@ -3,7 +3,7 @@ import {
   MemoryTransactionStore,
   TransactionOperator,
   type TransactionStore,
-} from '../../../../src/entries/transaction.js';
+} from '../../../../src/entries/transaction.ts';
 
 it('a subclass of `TransactionOperator` can have a field named `store`', async () => {
   class Support extends TransactionOperator {

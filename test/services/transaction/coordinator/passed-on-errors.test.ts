@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { withUnknownOutcome } from '../../../../src/base/core/outcome.js';
-import { httpStatusOf, QuorateError } from '../../../../src/entries/core.js';
-import { RequestError } from '../../../../src/entries/rpc.js';
-import { FinalError, saga, type AnySaga } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { withUnknownOutcome } from '../../../../src/base/core/outcome.ts';
+import { httpStatusOf, QuorateError } from '../../../../src/entries/core.ts';
+import { RequestError } from '../../../../src/entries/rpc.ts';
+import { FinalError, saga, type AnySaga } from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 let scene: Scene;
 beforeEach(() => void (scene = new Scene()));

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { SagaLeaseRenewer } from '../../../../src/services/transaction/coordinator/lease-renewer.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+import { SagaLeaseRenewer } from '../../../../src/services/transaction/coordinator/lease-renewer.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
 const outage = new Error('down');
 

@@ -1,14 +1,14 @@
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import {
   FinalError,
   saga,
   type Branch,
   type Step,
   type TransactionStore,
-} from '../../../../src/entries/transaction.js';
-import { preparedBranches } from '../../../../src/services/transaction/branch.js';
-import { MAX_CONCURRENT_CONFIRMS } from '../../../../src/services/transaction/coordinator/finish.js';
-import { dyingStore, Scene } from './scene.js';
+} from '../../../../src/entries/transaction.ts';
+import { preparedBranches } from '../../../../src/services/transaction/branch.ts';
+import { MAX_CONCURRENT_CONFIRMS } from '../../../../src/services/transaction/coordinator/finish.ts';
+import { dyingStore, Scene } from './scene.ts';
 import { beforeEach, expect, it } from 'vitest';
 
 let scene: Scene;

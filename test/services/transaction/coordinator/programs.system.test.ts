@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { TransactionOperator, type TransactionStore } from '../../../../src/entries/transaction.js';
-import { budget, seedsFor } from '../../../support/budget.js';
-import { mutateProgram, expectedWork, generateProgram, Services, waitsOf, type Program } from './programs.js';
-import { dyingStore, Scene } from './scene.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { TransactionOperator, type TransactionStore } from '../../../../src/entries/transaction.ts';
+import { budget, seedsFor } from '../../../support/budget.ts';
+import { mutateProgram, expectedWork, generateProgram, Services, waitsOf, type Program } from './programs.ts';
+import { dyingStore, Scene } from './scene.ts';
 
 interface Trial {
   readonly program: Program;

@@ -1,7 +1,7 @@
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { TimeoutError, type Clock } from '../../../../src/entries/core.js';
-import { FinalError, saga, type BranchContext, type Saga, type SagaStep } from '../../../../src/entries/transaction.js';
-import { preparedBranches } from '../../../../src/services/transaction/branch.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { TimeoutError, type Clock } from '../../../../src/entries/core.ts';
+import { FinalError, saga, type BranchContext, type Saga, type SagaStep } from '../../../../src/entries/transaction.ts';
+import { preparedBranches } from '../../../../src/services/transaction/branch.ts';
 
 /** One call of `step`. The `id` identifies the work; several calls may share a `name`. */
 export interface Call {

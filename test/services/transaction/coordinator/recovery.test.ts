@@ -1,7 +1,7 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { RequestError } from '../../../../src/entries/host.js';
-import { FinalError, saga, type SagaOptions, type Step } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { RequestError } from '../../../../src/entries/host.ts';
+import { FinalError, saga, type SagaOptions, type Step } from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 /** Regression tests for bugs found in other projects, and cases ported from dtm under their original names. */
 let scene: Scene;

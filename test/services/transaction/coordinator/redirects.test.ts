@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { saga, type Step } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { saga, type Step } from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 it('a coordinator warns of a step whose response came through a redirect', async () => {
   const scene = new Scene();

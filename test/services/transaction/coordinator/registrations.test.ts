@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { AnySaga } from '../../../../src/services/transaction/coordinator/saga.js';
-import { Registrations } from '../../../../src/services/transaction/coordinator/workers.js';
+import type { AnySaga } from '../../../../src/services/transaction/coordinator/saga.ts';
+import { Registrations } from '../../../../src/services/transaction/coordinator/workers.ts';
 
 const registrationOf = (name: string, version?: number) => ({ definition: { name, options: { version } } as AnySaga });
 const [older, newer, refund] = [registrationOf('order', 3), registrationOf('order', 2), registrationOf('refund')];

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { FinalError, saga, type AnySaga } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { FinalError, saga, type AnySaga } from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 const MINUTE = 60_000;
 let scene: Scene;

@@ -1,9 +1,9 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { FinalError, saga, type AnySaga, type SagaOptions, type Step } from '../../../../src/entries/transaction.js';
-import { readDecision } from '../../../../src/services/transaction/decision.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { dyingStore, Scene } from './scene.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { FinalError, saga, type AnySaga, type SagaOptions, type Step } from '../../../../src/entries/transaction.ts';
+import { readDecision } from '../../../../src/services/transaction/decision.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { dyingStore, Scene } from './scene.ts';
 
 let scene: Scene;
 beforeEach(() => {

@@ -1,21 +1,21 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { ClosedError, QuorateError } from '../../../../src/entries/core.js';
-import { BranchFence, FinalError, inDatabase, saga, type Step } from '../../../../src/entries/transaction.js';
-import { firstCalls, jointWorks } from '../../../../src/services/transaction/branch.js';
-import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.js';
-import { History } from '../../../../src/services/transaction/coordinator/history.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { ClosedError, QuorateError } from '../../../../src/entries/core.ts';
+import { BranchFence, FinalError, inDatabase, saga, type Step } from '../../../../src/entries/transaction.ts';
+import { firstCalls, jointWorks } from '../../../../src/services/transaction/branch.ts';
+import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.ts';
+import { History } from '../../../../src/services/transaction/coordinator/history.ts';
 import {
   ClaimLostError,
   SagaLedger,
   NotCommittedError,
-} from '../../../../src/services/transaction/coordinator/ledger.js';
-import { checkCoordinatorOptions } from '../../../../src/services/transaction/coordinator/options.js';
-import { SagaRun } from '../../../../src/services/transaction/coordinator/run.js';
-import { readDecision } from '../../../../src/services/transaction/decision.js';
-import type { TransactionHistory } from '../../../../src/services/transaction/store/store.js';
-import { scriptedDatabase, type SqlResponses } from '../scripted-database.js';
-import { dyingStore, Scene } from './scene.js';
+} from '../../../../src/services/transaction/coordinator/ledger.ts';
+import { checkCoordinatorOptions } from '../../../../src/services/transaction/coordinator/options.ts';
+import { SagaRun } from '../../../../src/services/transaction/coordinator/run.ts';
+import { readDecision } from '../../../../src/services/transaction/decision.ts';
+import type { TransactionHistory } from '../../../../src/services/transaction/store/store.ts';
+import { scriptedDatabase, type SqlResponses } from '../scripted-database.ts';
+import { dyingStore, Scene } from './scene.ts';
 
 const NEW: TransactionHistory = {
   id: 't',

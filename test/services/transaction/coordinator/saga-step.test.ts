@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { createSagaStep, type StepCall } from '../../../../src/services/transaction/coordinator/saga-step.js';
-import type { VersionedStep } from '../../../../src/services/transaction/coordinator/saga.js';
-import { nextTurn } from '../../../support/next-turn.js';
+import { createSagaStep, type StepCall } from '../../../../src/services/transaction/coordinator/saga-step.ts';
+import type { VersionedStep } from '../../../../src/services/transaction/coordinator/saga.ts';
+import { nextTurn } from '../../../support/next-turn.ts';
 
 const action = () => 1;
 

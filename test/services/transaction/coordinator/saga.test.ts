@@ -1,9 +1,9 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { RequestError } from '../../../../src/entries/host.js';
-import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { RequestError } from '../../../../src/entries/host.ts';
+import { FinalError, saga, type Step } from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 let scene: Scene;
 beforeEach(() => {

@@ -1,5 +1,5 @@
-import { seededRandom } from '../../../../src/entries/core.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
 import {
   MemoryTransactionStore,
   openCoordinator,
@@ -7,7 +7,7 @@ import {
   type Coordinator,
   type CoordinatorOptions,
   type TransactionStore,
-} from '../../../../src/entries/transaction.js';
+} from '../../../../src/entries/transaction.ts';
 
 /** A test fixture: coordinators that share a store and a virtual clock. */
 export class Scene {

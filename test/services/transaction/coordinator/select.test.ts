@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { saga, type AnySaga, type TransactionStore } from '../../../../src/entries/transaction.js';
-import { dyingStore, Scene } from './scene.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { saga, type AnySaga, type TransactionStore } from '../../../../src/entries/transaction.ts';
+import { dyingStore, Scene } from './scene.ts';
 
 const MINUTE = 60_000;
 interface CartEvents {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { saga, type SagaOptions } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { saga, type SagaOptions } from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 /** Resumes a saga that is `ageMs` old, whose step throws a TypeError. Returns the seconds between its two attempts. */
 async function secondsBetweenAttempts(isListed: boolean, ageMs: number, options: SagaOptions = {}): Promise<number> {

@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { FinalError, saga, type SagaErrorKeys, type Step } from '../../../../src/entries/transaction.js';
-import { RequestError } from '../../../../src/io/requests/request.js';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { FinalError, saga, type SagaErrorKeys, type Step } from '../../../../src/entries/transaction.ts';
+import { RequestError } from '../../../../src/io/requests/request.ts';
 import {
   effectOfError,
   isNonRetryable,
   restoredError,
   storedError,
-} from '../../../../src/services/transaction/coordinator/errors.js';
-import { StepErrorCodec } from '../../../../src/services/transaction/coordinator/error-codec.js';
-import { dyingStore, Scene } from './scene.js';
+} from '../../../../src/services/transaction/coordinator/errors.ts';
+import { StepErrorCodec } from '../../../../src/services/transaction/coordinator/error-codec.ts';
+import { dyingStore, Scene } from './scene.ts';
 
 const declined = (fields: object) => Object.assign(new FinalError('declined'), fields);
 const defaultCodec = StepErrorCodec.of(saga('any', () => null));

@@ -9,8 +9,8 @@ import {
   sqliteDatabase,
   TransactionTable,
   type Branch,
-} from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+} from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 describe('an open saga of 0.1.0, which recorded `inDatabase` steps only in their fence', () => {
   let scene: Scene;

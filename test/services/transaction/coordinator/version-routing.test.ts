@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FinalError, saga } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { FinalError, saga } from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 const order = (version: number) => saga('order', (_step, _input: undefined) => `code ${version}`, { version });
 

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { voters } from '../../../../src/services/transaction/branch.js';
-import type { ExecutedStep } from '../../../../src/services/transaction/coordinator/step.js';
-import { collectVotes, isHeld, withdrawVotes } from '../../../../src/services/transaction/coordinator/votes.js';
+import { voters } from '../../../../src/services/transaction/branch.ts';
+import type { ExecutedStep } from '../../../../src/services/transaction/coordinator/step.ts';
+import { collectVotes, isHeld, withdrawVotes } from '../../../../src/services/transaction/coordinator/votes.ts';
 
 function setup() {
   const [confirm, voter] = [() => {}, { vote: vi.fn(async () => {}), withdraw: vi.fn() }];

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect, it } from 'vitest';
-import { ResultWaiters } from '../../../../src/services/transaction/coordinator/waiters.js';
+import { ResultWaiters } from '../../../../src/services/transaction/coordinator/waiters.ts';
 
 const reason = new Error('given up');
 

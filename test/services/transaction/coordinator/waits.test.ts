@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { QuorateError, TimeoutError } from '../../../../src/entries/core.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { QuorateError, TimeoutError } from '../../../../src/entries/core.ts';
 import {
   FinalError,
   saga,
@@ -9,8 +9,8 @@ import {
   type SagaStep,
   type TransactionChange,
   type TransactionStore,
-} from '../../../../src/entries/transaction.js';
-import { dyingStore, Scene } from './scene.js';
+} from '../../../../src/entries/transaction.ts';
+import { dyingStore, Scene } from './scene.ts';
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { saga, type Coordinator } from '../../../../src/entries/transaction.js';
+import { saga, type Coordinator } from '../../../../src/entries/transaction.ts';
 
 /** Options with which only a wake can make progress in time. */
 export const RARE_POLLS = { pollMs: 3_600_000, leaseMs: 4 * 3_600_000 };

@@ -1,14 +1,14 @@
 import pg from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { openApp } from '../../../../src/entries/app.js';
-import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { postgresDatabase } from '../../../../src/entries/sql.js';
-import { openCoordinator, TransactionTable } from '../../../../src/entries/transaction.js';
-import { wakeChannelOf } from '../../../../src/services/transaction/store/wakes.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { postgresUrl, startPostgres } from '../../../support/servers/postgres.js';
-import { quorate } from '../../../tools/cli/transaction-command-cases.js';
-import { approval, expectWakes, RARE_POLLS } from './wake-cases.js';
+import { openApp } from '../../../../src/entries/app.ts';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
+import { postgresDatabase } from '../../../../src/entries/sql.ts';
+import { openCoordinator, TransactionTable } from '../../../../src/entries/transaction.ts';
+import { wakeChannelOf } from '../../../../src/services/transaction/store/wakes.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { postgresUrl, startPostgres } from '../../../support/servers/postgres.ts';
+import { quorate } from '../../../tools/cli/transaction-command-cases.ts';
+import { approval, expectWakes, RARE_POLLS } from './wake-cases.ts';
 
 describe.runIf(isInstalled('postgres'))('on PostgreSQL', () => {
   it('an app and a coordinator on its table wake each other', async () => {

@@ -1,16 +1,16 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { ClosedError } from '../../../../src/entries/core.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
+import { ClosedError } from '../../../../src/entries/core.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
 import {
   MemoryTransactionStore,
   openCoordinator,
   saga,
   type CoordinatorOptions,
-} from '../../../../src/entries/transaction.js';
-import { wakeChannels } from '../../../../src/services/transaction/store/wakes.js';
-import { inCluster } from '../../app/embedded/cluster.js';
-import { drive } from '../../jobs/drive.js';
-import { approval, expectWakes, order, RARE_POLLS } from './wake-cases.js';
+} from '../../../../src/entries/transaction.ts';
+import { wakeChannels } from '../../../../src/services/transaction/store/wakes.ts';
+import { inCluster } from '../../app/embedded/cluster.ts';
+import { drive } from '../../jobs/drive.ts';
+import { approval, expectWakes, order, RARE_POLLS } from './wake-cases.ts';
 
 function setup() {
   const clock = new VirtualClock();

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { pause } from '../../../../src/entries/core.js';
-import { FinalError, openCoordinator, saga, type SagaStep } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { pause } from '../../../../src/entries/core.ts';
+import { FinalError, openCoordinator, saga, type SagaStep } from '../../../../src/entries/transaction.ts';
+import { Scene } from './scene.ts';
 
 const returning = (value: string) => saga('order', (step) => step('ship', () => value));
 const fail = (error: Error): never => {

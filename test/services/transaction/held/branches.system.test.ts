@@ -1,9 +1,9 @@
 import { beforeAll, beforeEach, expect, it } from 'vitest';
-import { isQuorateError } from '../../../../src/entries/core.js';
-import { HeldBranches, type Branch, type HeldOptions, type Query } from '../../../../src/entries/transaction.js';
-import { until } from '../../../support/until.js';
-import { onEachServer } from '../databases.js';
-import { TestCoordinator } from '../test-coordinator.js';
+import { isQuorateError } from '../../../../src/entries/core.ts';
+import { HeldBranches, type Branch, type HeldOptions, type Query } from '../../../../src/entries/transaction.ts';
+import { until } from '../../../support/until.ts';
+import { onEachServer } from '../databases.ts';
+import { TestCoordinator } from '../test-coordinator.ts';
 
 onEachServer('a held branch', (here) => {
   const coordinator = new TestCoordinator();

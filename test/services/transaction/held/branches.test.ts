@@ -5,10 +5,10 @@ import {
   sqliteDatabase,
   type HeldOptions,
   type TransactionState,
-} from '../../../../src/entries/transaction.js';
-import { connectionReset } from '../intercept.js';
-import { MockServer } from '../mock-server.js';
-import { Latch } from '../latch.js';
+} from '../../../../src/entries/transaction.ts';
+import { connectionReset } from '../intercept.ts';
+import { MockServer } from '../mock-server.ts';
+import { Latch } from '../latch.ts';
 
 const contextOf = (transaction: string) => ({ transaction, branch: 'credit', signal: new AbortController().signal });
 const storeInState = (state: TransactionState) => ({ get: () => Promise.resolve({ state }) });

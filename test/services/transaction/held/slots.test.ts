@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { firstCalls, type BranchContext } from '../../../../src/services/transaction/branch.js';
-import { HeldSlots } from '../../../../src/services/transaction/held/slots.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+import { firstCalls, type BranchContext } from '../../../../src/services/transaction/branch.ts';
+import { HeldSlots } from '../../../../src/services/transaction/held/slots.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
 const poolOf = (maxOpen: number) => ({ maxOpen, maxHoldMs: 500, lockTimeoutMs: 100 });
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.js';
+import { sleep } from '../../../../src/base/waiting/index.ts';
 import {
   FinalError,
   HeldBranches,
@@ -7,10 +7,10 @@ import {
   openCoordinator,
   saga,
   type SagaStep,
-} from '../../../../src/entries/transaction.js';
-import { HeldTransaction } from '../../../../src/services/transaction/held/transaction.js';
-import { connectionReset } from '../intercept.js';
-import { MockServer } from '../mock-server.js';
+} from '../../../../src/entries/transaction.ts';
+import { HeldTransaction } from '../../../../src/services/transaction/held/transaction.ts';
+import { connectionReset } from '../intercept.ts';
+import { MockServer } from '../mock-server.ts';
 
 let server: MockServer;
 let store: MemoryTransactionStore;

@@ -1,11 +1,11 @@
 import { fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { beforeAll, expect, it } from 'vitest';
-import { AtBranches, TransactionTable, XaBranches } from '../../../../src/entries/transaction.js';
-import { budget } from '../../../support/budget.js';
-import { bundledForTests } from '../../../e2e/process/bundle.js';
-import { onEachDatabase } from '../databases.js';
-import type { TellerOptions, Transfer } from './teller.js';
+import { AtBranches, TransactionTable, XaBranches } from '../../../../src/entries/transaction.ts';
+import { budget } from '../../../support/budget.ts';
+import { bundledForTests } from '../../../e2e/process/bundle.ts';
+import { onEachDatabase } from '../databases.ts';
+import type { TellerOptions, Transfer } from './teller.ts';
 
 /**
  * The highest write number at which a process is killed. By then, each process is also recovering work left by several

@@ -5,8 +5,8 @@
 import Sqlite from 'libsql';
 import { createPool } from 'mysql2/promise';
 import postgres from 'postgres';
-import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { isQuorateError, systemClock } from '../../../../src/entries/core.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { isQuorateError, systemClock } from '../../../../src/entries/core.ts';
 import {
   AtBranches,
   BranchFence,
@@ -22,8 +22,8 @@ import {
   type Database,
   type Query,
   type Step,
-} from '../../../../src/entries/transaction.js';
-import { intercept } from '../intercept.js';
+} from '../../../../src/entries/transaction.ts';
+import { intercept } from '../intercept.ts';
 
 export interface Transfer {
   readonly id: string;

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { isQuorateError, seededRandom } from '../../../../src/entries/core.js';
+import { isQuorateError, seededRandom } from '../../../../src/entries/core.ts';
 import {
   FinalError,
   openCoordinator,
@@ -7,8 +7,8 @@ import {
   type Branch,
   type BranchContext,
   type Step,
-} from '../../../../src/entries/transaction.js';
-import { budget, FIRST_SEED } from '../../../support/budget.js';
+} from '../../../../src/entries/transaction.ts';
+import { budget, FIRST_SEED } from '../../../support/budget.ts';
 import {
   ALL_SERVERS,
   onDatabases,
@@ -16,10 +16,10 @@ import {
   type DatabaseHost,
   type DatabaseName,
   type DatabaseFixture,
-} from '../databases.js';
-import { TestCoordinator } from '../test-coordinator.js';
-import { findAnomalies, type Anomaly, type ListOperation, type ListTransaction } from './checker.js';
-import { Lists, type BranchKind, type ListStep, type MakeListBranch } from './lists.js';
+} from '../databases.ts';
+import { TestCoordinator } from '../test-coordinator.ts';
+import { findAnomalies, type Anomaly, type ListOperation, type ListTransaction } from './checker.ts';
+import { Lists, type BranchKind, type ListStep, type MakeListBranch } from './lists.ts';
 
 const [CLIENTS, TRANSACTIONS] = [budget(3, 4), budget(6, 12)];
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { findAnomalies, type Anomaly, type ListOperation, type ListTransaction } from './checker.js';
+import { findAnomalies, type Anomaly, type ListOperation, type ListTransaction } from './checker.ts';
 
 const append = (list: string, value: number): ListOperation => ({ list, append: value });
 const read = (list: string, ...values: readonly number[]): ListOperation => ({ list, read: values });

@@ -8,8 +8,8 @@ import {
   type Database,
   type DecisionStore,
   type Query,
-} from '../../../../src/entries/transaction.js';
-import type { ListOperation } from './checker.js';
+} from '../../../../src/entries/transaction.ts';
+import type { ListOperation } from './checker.ts';
 
 /** One step on a list: a value to append, or a kind of read. */
 export type ListStep = readonly [list: string, what: number | 'read' | 'locked read'];

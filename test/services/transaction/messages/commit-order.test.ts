@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { BranchFence } from '../../../../src/entries/transaction.js';
-import { CommitOrder, earlierThan } from '../../../../src/services/transaction/messages/commit-order.js';
-import { driverError, scriptedDatabase } from '../scripted-database.js';
+import { BranchFence } from '../../../../src/entries/transaction.ts';
+import { CommitOrder, earlierThan } from '../../../../src/services/transaction/messages/commit-order.ts';
+import { driverError, scriptedDatabase } from '../scripted-database.ts';
 
 it.each([
   ['mysql', driverError(1062), 'NOW(6)'],

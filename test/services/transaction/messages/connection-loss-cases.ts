@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
 import {
   BranchFence,
   HalfMessages,
@@ -7,10 +7,10 @@ import {
   Outbox,
   type Database,
   type Message,
-} from '../../../../src/entries/transaction.js';
-import { budget } from '../../../support/budget.js';
-import type { DatabaseFixture } from '../databases.js';
-import { connectionReset, intercept } from '../intercept.js';
+} from '../../../../src/entries/transaction.ts';
+import { budget } from '../../../support/budget.ts';
+import type { DatabaseFixture } from '../databases.ts';
+import { connectionReset, intercept } from '../intercept.ts';
 
 /** Where to drop a connection: at which upcoming statement, and whether the database still executes that statement. */
 interface CutPoint {

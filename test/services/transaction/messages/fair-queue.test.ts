@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FairQueue } from '../../../../src/services/transaction/messages/fair-queue.js';
+import { FairQueue } from '../../../../src/services/transaction/messages/fair-queue.ts';
 
 it('FairQueue does not starve an existing lane while new lanes keep arriving', () => {
   const queue = new FairQueue<{ lane: string }>();

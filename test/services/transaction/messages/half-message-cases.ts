@@ -1,16 +1,16 @@
 import { beforeEach, expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
 import {
   BranchFence,
   HalfMessages,
   Outbox,
   type Database,
   type FailingMessage,
-} from '../../../../src/entries/transaction.js';
-import { CommitOrder, earlierThan } from '../../../../src/services/transaction/messages/commit-order.js';
-import type { DatabaseFixture } from '../databases.js';
-import { connectionReset, intercept, withClock, type Interceptor } from '../intercept.js';
-import { Latch } from '../latch.js';
+} from '../../../../src/entries/transaction.ts';
+import { CommitOrder, earlierThan } from '../../../../src/services/transaction/messages/commit-order.ts';
+import type { DatabaseFixture } from '../databases.ts';
+import { connectionReset, intercept, withClock, type Interceptor } from '../intercept.ts';
+import { Latch } from '../latch.ts';
 
 export function halfMessageCases(fixture: DatabaseFixture): void {
   let clock: VirtualClock;

@@ -1,10 +1,10 @@
 import Sqlite from 'libsql';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { BranchFence, HalfMessages, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { HalfTable } from '../../../../src/services/transaction/messages/half-table.js';
-import { connectionReset, intercept } from '../intercept.js';
-import { driverError, scriptedDatabase } from '../scripted-database.js';
+import { BranchFence, HalfMessages, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { HalfTable } from '../../../../src/services/transaction/messages/half-table.ts';
+import { connectionReset, intercept } from '../intercept.ts';
+import { driverError, scriptedDatabase } from '../scripted-database.ts';
 
 /** A message that is due for its check, and whose transaction is still open in PostgreSQL. */
 async function waitingMessage() {

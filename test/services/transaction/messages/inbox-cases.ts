@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from 'vitest';
-import { Inbox } from '../../../../src/entries/transaction.js';
-import type { DatabaseFixture } from '../databases.js';
+import { Inbox } from '../../../../src/entries/transaction.ts';
+import type { DatabaseFixture } from '../databases.ts';
 
 export function inboxCases(fixture: DatabaseFixture): void {
   let inbox: Inbox;

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../../support/mutants.js';
+import type { Mutant } from '../../../support/mutants.ts';
 
 const folder = 'services/transaction/messages';
 const outbox = 'test/services/transaction/messages/on-sqlite.test.ts';

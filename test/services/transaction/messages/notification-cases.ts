@@ -1,18 +1,18 @@
 import { createHmac } from 'node:crypto';
 import { beforeEach, expect, it } from 'vitest';
-import { resetWarnings } from '../../../../src/base/core/report.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
+import { resetWarnings } from '../../../../src/base/core/report.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
 import {
   Notifications,
   publishedPauses,
   type Database,
   type FailingMessage,
   type Notice,
-} from '../../../../src/entries/transaction.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import type { DatabaseFixture } from '../databases.js';
-import { intercept, withClock } from '../intercept.js';
-import { Latch } from '../latch.js';
+} from '../../../../src/entries/transaction.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import type { DatabaseFixture } from '../databases.ts';
+import { intercept, withClock } from '../intercept.ts';
+import { Latch } from '../latch.ts';
 
 const DAY = 86_400_000;
 

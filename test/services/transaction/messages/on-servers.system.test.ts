@@ -1,11 +1,11 @@
-import { onEachServer } from '../databases.js';
-import { connectionLossCases } from './connection-loss-cases.js';
-import { halfMessageCases } from './half-message-cases.js';
-import { inboxCases } from './inbox-cases.js';
-import { notificationCases } from './notification-cases.js';
-import { outboxCases } from './outbox-cases.js';
-import { targetCases } from './target-cases.js';
-import { traceCases } from './trace-cases.js';
+import { onEachServer } from '../databases.ts';
+import { connectionLossCases } from './connection-loss-cases.ts';
+import { halfMessageCases } from './half-message-cases.ts';
+import { inboxCases } from './inbox-cases.ts';
+import { notificationCases } from './notification-cases.ts';
+import { outboxCases } from './outbox-cases.ts';
+import { targetCases } from './target-cases.ts';
+import { traceCases } from './trace-cases.ts';
 
 onEachServer('a connection that drops at any statement', connectionLossCases);
 onEachServer('half messages', halfMessageCases);

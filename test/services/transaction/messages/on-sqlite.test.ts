@@ -1,11 +1,11 @@
-import { onSqlite } from '../databases.js';
-import { connectionLossCases } from './connection-loss-cases.js';
-import { halfMessageCases } from './half-message-cases.js';
-import { inboxCases } from './inbox-cases.js';
-import { notificationCases } from './notification-cases.js';
-import { outboxCases } from './outbox-cases.js';
-import { targetCases } from './target-cases.js';
-import { traceCases } from './trace-cases.js';
+import { onSqlite } from '../databases.ts';
+import { connectionLossCases } from './connection-loss-cases.ts';
+import { halfMessageCases } from './half-message-cases.ts';
+import { inboxCases } from './inbox-cases.ts';
+import { notificationCases } from './notification-cases.ts';
+import { outboxCases } from './outbox-cases.ts';
+import { targetCases } from './target-cases.ts';
+import { traceCases } from './trace-cases.ts';
 
 onSqlite('a connection that drops at any statement', connectionLossCases);
 onSqlite('half messages', halfMessageCases);

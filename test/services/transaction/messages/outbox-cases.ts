@@ -1,10 +1,10 @@
 import pg from 'pg';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Outbox, type Database, type FailingMessage, type Message } from '../../../../src/entries/transaction.js';
-import type { DatabaseFixture } from '../databases.js';
-import { connectionReset, intercept, withClock, type Interceptor } from '../intercept.js';
-import { Latch } from '../latch.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { Outbox, type Database, type FailingMessage, type Message } from '../../../../src/entries/transaction.ts';
+import type { DatabaseFixture } from '../databases.ts';
+import { connectionReset, intercept, withClock, type Interceptor } from '../intercept.ts';
+import { Latch } from '../latch.ts';
 
 export function outboxCases(fixture: DatabaseFixture): void {
   let clock: VirtualClock;

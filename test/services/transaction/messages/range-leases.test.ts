@@ -1,8 +1,8 @@
 import Sqlite from 'libsql';
 import { beforeEach, expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { sqliteDatabase, type Database } from '../../../../src/entries/transaction.js';
-import { leaseTable, RangeLeases, rangeOf } from '../../../../src/services/transaction/messages/range-leases.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { sqliteDatabase, type Database } from '../../../../src/entries/transaction.ts';
+import { leaseTable, RangeLeases, rangeOf } from '../../../../src/services/transaction/messages/range-leases.ts';
 
 const RANGES = Array.from({ length: 16 }, (_, range) => range);
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ReceiverTracker } from '../../../../src/services/transaction/messages/receivers.js';
+import { ReceiverTracker } from '../../../../src/services/transaction/messages/receivers.ts';
 
 function call(tracker: ReceiverTracker, receiver: string, hasTimedOut: boolean): void {
   tracker.begin(receiver);

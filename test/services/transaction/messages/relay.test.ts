@@ -1,12 +1,12 @@
 import Sqlite from 'libsql';
 import { beforeEach, expect, it, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Notifications, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
-import { leaseTable, RangeLeases } from '../../../../src/services/transaction/messages/range-leases.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { skewedClock, YEAR_MS } from '../../../support/skewed-clock.js';
-import { connectionReset, intercept, withClock } from '../intercept.js';
-import { Latch } from '../latch.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { Notifications, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.ts';
+import { leaseTable, RangeLeases } from '../../../../src/services/transaction/messages/range-leases.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { skewedClock, YEAR_MS } from '../../../support/skewed-clock.ts';
+import { connectionReset, intercept, withClock } from '../intercept.ts';
+import { Latch } from '../latch.ts';
 
 let clock: VirtualClock;
 let outbox: Outbox;

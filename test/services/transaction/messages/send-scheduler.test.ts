@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SendScheduler } from '../../../../src/services/transaction/messages/send-scheduler.js';
+import { SendScheduler } from '../../../../src/services/transaction/messages/send-scheduler.ts';
 
 /** Queues one group per letter and starts as many as fit. A capital letter marks a suspect (failing or slow) group. */
 function start(concurrency: number, keys: string) {

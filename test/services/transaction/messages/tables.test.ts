@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { Outbox } from '../../../../src/entries/transaction.js';
-import { HalfTable } from '../../../../src/services/transaction/messages/half-table.js';
-import { MessageTable, toMessage } from '../../../../src/services/transaction/messages/message-table.js';
-import { driverError, scriptedDatabase, type SqlResponses } from '../scripted-database.js';
+import { Outbox } from '../../../../src/entries/transaction.ts';
+import { HalfTable } from '../../../../src/services/transaction/messages/half-table.ts';
+import { MessageTable, toMessage } from '../../../../src/services/transaction/messages/message-table.ts';
+import { driverError, scriptedDatabase, type SqlResponses } from '../scripted-database.ts';
 
 it('on MySQL, insert returns false for a duplicate id, and rethrows other errors', async () => {
   const insert = (answers: SqlResponses) => {

@@ -1,14 +1,14 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
 import {
   Outbox,
   type Message,
   type OutboxRelayOptions,
   type Relay,
   type SendMessage,
-} from '../../../../src/entries/transaction.js';
-import type { DatabaseFixture } from '../databases.js';
-import { intercept, withClock } from '../intercept.js';
+} from '../../../../src/entries/transaction.ts';
+import type { DatabaseFixture } from '../databases.ts';
+import { intercept, withClock } from '../intercept.ts';
 
 export const keys = [...'abcdefghijklmnopqrstuvwxyz'];
 export const conflict = expect.objectContaining({ code: 'relay-conflict' });

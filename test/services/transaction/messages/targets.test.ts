@@ -1,8 +1,8 @@
 import Sqlite from 'libsql';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
-import { TargetGuard } from '../../../../src/services/transaction/messages/target.js';
-import { addAll, bill, conflict, clearSent, keys, mail, mailed } from './target-cases.js';
+import { Outbox, sqliteDatabase } from '../../../../src/entries/transaction.ts';
+import { TargetGuard } from '../../../../src/services/transaction/messages/target.ts';
+import { addAll, bill, conflict, clearSent, keys, mail, mailed } from './target-cases.ts';
 
 beforeEach(clearSent);
 

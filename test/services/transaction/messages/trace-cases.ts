@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
-import { Inbox, Outbox, type Message } from '../../../../src/entries/transaction.js';
-import { Traces } from '../../../tools/metrics/real-opentelemetry.js';
-import type { DatabaseFixture } from '../databases.js';
+import { Inbox, Outbox, type Message } from '../../../../src/entries/transaction.ts';
+import { Traces } from '../../../tools/metrics/real-opentelemetry.ts';
+import type { DatabaseFixture } from '../databases.ts';
 
 export function traceCases(fixture: DatabaseFixture): void {
   let table: string;

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { paxosCommit } from '../../../../src/entries/transaction/commit.js';
-import type { PaxosCommitMessage } from '../../../../src/services/transaction/paxos-commit/messages.js';
+import { paxosCommit } from '../../../../src/entries/transaction/commit.ts';
+import type { PaxosCommitMessage } from '../../../../src/services/transaction/paxos-commit/messages.ts';
 import {
   initialState,
   newTransaction,
   recordsOf,
   replay,
-} from '../../../../src/services/transaction/paxos-commit/state.js';
+} from '../../../../src/services/transaction/paxos-commit/state.ts';
 
 const about = { transaction: 't', roles: { leader: 'l', participants: ['p'] } };
 

@@ -1,22 +1,22 @@
-import { NOTHING, type NodeId } from '../../../../src/entries/core.js';
+import { NOTHING, type NodeId } from '../../../../src/entries/core.ts';
 import type {
   CommitDecision,
   HeuristicOutcome,
   Vote,
-} from '../../../../src/services/transaction/commit/participant.js';
+} from '../../../../src/services/transaction/commit/participant.ts';
 import type {
   CommitCommand,
   CommitOutput,
   HeuristicReport,
-} from '../../../../src/services/transaction/commit/protocol.js';
-import type { PaxosCommitMachine } from '../../../../src/services/transaction/paxos-commit/machine.js';
+} from '../../../../src/services/transaction/commit/protocol.ts';
+import type { PaxosCommitMachine } from '../../../../src/services/transaction/paxos-commit/machine.ts';
 import type {
   PaxosCommitMessage,
   PaxosCommitRecord,
-} from '../../../../src/services/transaction/paxos-commit/messages.js';
-import type { PaxosCommitOptions } from '../../../../src/services/transaction/paxos-commit/options.js';
-import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.js';
-import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.js';
+} from '../../../../src/services/transaction/paxos-commit/messages.ts';
+import type { PaxosCommitOptions } from '../../../../src/services/transaction/paxos-commit/options.ts';
+import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.ts';
+import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.ts';
 
 /** A message in flight. */
 export interface Envelope {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Cluster } from './cluster.js';
+import { Cluster } from './cluster.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { exploreMachines } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { paxosCommitMachines, type PaxosCommitModelOptions } from '../../../stress/models/paxos-commit-machines.js';
+import { exploreMachines } from '../../../../src/entries/testing.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { paxosCommitMachines, type PaxosCommitModelOptions } from '../../../stress/models/paxos-commit-machines.ts';
 
 const few = { maxInFlight: 4 };
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { paxosCommit } from '../../../../src/entries/transaction/commit.js';
+import { paxosCommit } from '../../../../src/entries/transaction/commit.ts';
 
 const protocol = paxosCommit({ acceptors: ['x', 'y', 'z'] });
 const roles = { leader: 'c', participants: ['a'] };

@@ -5,9 +5,9 @@ import {
   twoPhaseCommit,
   type CommitNode,
   type CommitNodeOptions,
-} from '../../../../src/entries/transaction/commit.js';
-import { NO_TRANSACTION } from '../../../../src/services/transaction/paxos-commit/state.js';
-import { Cluster } from '../commit/cluster.js';
+} from '../../../../src/entries/transaction/commit.ts';
+import { NO_TRANSACTION } from '../../../../src/services/transaction/paxos-commit/state.ts';
+import { Cluster } from '../commit/cluster.ts';
 
 const paxos = paxosCommit({ acceptors: ['a', 'b', 'c'], leaderTimeoutMs: 1000 });
 

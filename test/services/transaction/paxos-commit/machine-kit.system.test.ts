@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import type { Input } from '../../../../src/entries/core.js';
-import { machineCases, type MachineSetup } from '../../../../src/entries/testing.js';
-import type { CommitCommand, CommitOutput } from '../../../../src/services/transaction/commit/protocol.js';
+import type { Input } from '../../../../src/entries/core.ts';
+import { machineCases, type MachineSetup } from '../../../../src/entries/testing.ts';
+import type { CommitCommand, CommitOutput } from '../../../../src/services/transaction/commit/protocol.ts';
 import type {
   PaxosCommitMessage,
   PaxosCommitRecord,
-} from '../../../../src/services/transaction/paxos-commit/messages.js';
-import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.js';
-import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.js';
-import { budget } from '../../../support/budget.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+} from '../../../../src/services/transaction/paxos-commit/messages.ts';
+import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.ts';
+import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.ts';
+import { budget } from '../../../support/budget.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
 
 const NODES = ['a', 'b', 'c'];
 const protocol = paxosCommit({

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Cluster, type Envelope } from './cluster.js';
+import { Cluster, type Envelope } from './cluster.ts';
 
 const NODES = ['a', 'b', 'c'];
 const OPTIONS = { acceptors: NODES, retryMs: 100, prepareTimeoutMs: 1000, leaderTimeoutMs: 400 };

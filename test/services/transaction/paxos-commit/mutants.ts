@@ -1,4 +1,4 @@
-import type { Mutant } from '../../../support/mutants.js';
+import type { Mutant } from '../../../support/mutants.ts';
 
 const folder = 'services/transaction/paxos-commit';
 const roles = 'test/services/transaction/paxos-commit/roles.test.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { paxosCommit } from '../../../../src/entries/transaction/commit.js';
-import { Cluster } from '../commit/cluster.js';
+import { paxosCommit } from '../../../../src/entries/transaction/commit.ts';
+import { Cluster } from '../commit/cluster.ts';
 
 const protocol = paxosCommit({ acceptors: ['a', 'b', 'c'], leaderTimeoutMs: 1000 });
 const open = (cluster: Cluster, ...ids: readonly string[]) =>

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { Ballot } from '../../../../src/entries/paxos/core.js';
-import { votesToPropose } from '../../../../src/services/transaction/paxos-commit/leader.js';
-import type { PaxosCommitMessage } from '../../../../src/services/transaction/paxos-commit/messages.js';
-import { Cluster } from './cluster.js';
+import type { Ballot } from '../../../../src/entries/paxos/core.ts';
+import { votesToPropose } from '../../../../src/services/transaction/paxos-commit/leader.ts';
+import type { PaxosCommitMessage } from '../../../../src/services/transaction/paxos-commit/messages.ts';
+import { Cluster } from './cluster.ts';
 
 const NODES = ['a', 'b', 'c'];
 const roles = { leader: 'b', participants: ['b', 'c'] };

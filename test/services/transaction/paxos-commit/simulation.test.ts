@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { seedsFor } from '../../../support/budget.js';
-import { losesJournals, simulatePaxosCommit } from './simulation.js';
+import { seedsFor } from '../../../support/budget.ts';
+import { losesJournals, simulatePaxosCommit } from './simulation.ts';
 
 it.each(seedsFor(1, 50))('all nodes agree on each decision, and none is blocked once faults stop: seed %i', (seed) => {
   const { committed, aborted } = simulatePaxosCommit({ seed });

@@ -1,4 +1,4 @@
-import { seededRandom, type NodeId } from '../../../../src/entries/core.js';
+import { seededRandom, type NodeId } from '../../../../src/entries/core.ts';
 import {
   InvariantViolation,
   simulate,
@@ -7,18 +7,18 @@ import {
   type Scenario,
   type SimulatedDisk,
   type SimulatedHost,
-} from '../../../../src/entries/testing.js';
-import type { CommitDecision, Vote } from '../../../../src/services/transaction/commit/participant.js';
-import type { CommitCommand, CommitOutput, JournalLost } from '../../../../src/services/transaction/commit/protocol.js';
-import type { PaxosCommitMachine } from '../../../../src/services/transaction/paxos-commit/machine.js';
+} from '../../../../src/entries/testing.ts';
+import type { CommitDecision, Vote } from '../../../../src/services/transaction/commit/participant.ts';
+import type { CommitCommand, CommitOutput, JournalLost } from '../../../../src/services/transaction/commit/protocol.ts';
+import type { PaxosCommitMachine } from '../../../../src/services/transaction/paxos-commit/machine.ts';
 import type {
   PaxosCommitMessage,
   PaxosCommitRecord,
-} from '../../../../src/services/transaction/paxos-commit/messages.js';
-import type { PaxosCommitOptions } from '../../../../src/services/transaction/paxos-commit/options.js';
-import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.js';
-import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.js';
-import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
+} from '../../../../src/services/transaction/paxos-commit/messages.ts';
+import type { PaxosCommitOptions } from '../../../../src/services/transaction/paxos-commit/options.ts';
+import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.ts';
+import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.ts';
+import type { RunResult, SeededRun } from '../../../support/commands/simulations.ts';
 
 type Random = () => number;
 type Host = SimulatedHost<CommitCommand, PaxosCommitRecord, PaxosCommitState, null, null>;

@@ -1,19 +1,19 @@
 import type { ConfirmChannel, Options } from 'amqplib';
 import Sqlite from 'libsql';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { FinalError, Inbox, Outbox, sqliteDatabase, type Database } from '../../../../src/entries/transaction.js';
+import { FinalError, Inbox, Outbox, sqliteDatabase, type Database } from '../../../../src/entries/transaction.ts';
 import {
   consumeRabbitMq,
   toRabbitMq,
   type RabbitMqConsumerOptions,
   type RabbitMqHandler,
-} from '../../../../src/entries/transaction/rabbitmq.js';
-import { isThorough } from '../../../support/budget.js';
-import { Relay } from '../../../support/relay.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { startRabbitMq, type RabbitMqServer } from '../../../support/servers/rabbitmq.js';
-import { Traces } from '../../../tools/metrics/real-opentelemetry.js';
-import { Latch } from '../latch.js';
+} from '../../../../src/entries/transaction/rabbitmq.ts';
+import { isThorough } from '../../../support/budget.ts';
+import { Relay } from '../../../support/relay.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { startRabbitMq, type RabbitMqServer } from '../../../support/servers/rabbitmq.ts';
+import { Traces } from '../../../tools/metrics/real-opentelemetry.ts';
+import { Latch } from '../latch.ts';
 
 /** The timeout for tests and hooks that start the broker or run its CLI tools. */
 const SLOW_MS = 240_000;

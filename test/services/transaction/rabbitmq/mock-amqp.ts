@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import type { AmqpChannel, AmqpConnection, AmqpMessage } from '../../../../src/entries/transaction/rabbitmq.js';
+import type { AmqpChannel, AmqpConnection, AmqpMessage } from '../../../../src/entries/transaction/rabbitmq.ts';
 
 /** A mock AMQP connection that doubles as its own channel. The test acts as the broker. */
 export class MockAmqp extends EventEmitter implements AmqpConnection, AmqpChannel {

@@ -1,16 +1,16 @@
 import Sqlite from 'libsql';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { FinalError, Inbox, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { FinalError, Inbox, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.ts';
 import {
   consumeRabbitMq,
   toRabbitMq,
   type RabbitMqConsumerOptions,
   type RabbitMqHandler,
-} from '../../../../src/entries/transaction/rabbitmq.js';
-import { connectionReset, intercept } from '../intercept.js';
-import { Latch } from '../latch.js';
-import { MockAmqp } from './mock-amqp.js';
+} from '../../../../src/entries/transaction/rabbitmq.ts';
+import { connectionReset, intercept } from '../intercept.ts';
+import { Latch } from '../latch.ts';
+import { MockAmqp } from './mock-amqp.ts';
 
 let clock: VirtualClock;
 let connections: MockAmqp[];

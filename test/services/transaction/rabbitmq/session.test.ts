@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { AmqpSession } from '../../../../src/services/transaction/rabbitmq/session.js';
-import { MockAmqp } from './mock-amqp.js';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { AmqpSession } from '../../../../src/services/transaction/rabbitmq/session.ts';
+import { MockAmqp } from './mock-amqp.ts';
 
 function start() {
   const clock = new VirtualClock();

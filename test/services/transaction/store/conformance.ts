@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { TransactionChange, TransactionHistory, TransactionStore } from '../../../../src/entries/transaction.js';
+import type { TransactionChange, TransactionHistory, TransactionStore } from '../../../../src/entries/transaction.ts';
 
 /** The store under test, and a way to advance its time. */
 export interface TransactionStoreFixture {

@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { TransactionTable, type Query } from '../../../../src/entries/transaction.js';
-import { BulkWrites } from '../../../../src/services/transaction/store/bulk-writes.js';
-import { SharedWrites } from '../../../../src/services/transaction/store/shared-writes.js';
-import { connectionReset } from '../intercept.js';
-import { driverError, scriptedDatabase, type SqlResponses } from '../scripted-database.js';
+import { TransactionTable, type Query } from '../../../../src/entries/transaction.ts';
+import { BulkWrites } from '../../../../src/services/transaction/store/bulk-writes.ts';
+import { SharedWrites } from '../../../../src/services/transaction/store/shared-writes.ts';
+import { connectionReset } from '../intercept.ts';
+import { driverError, scriptedDatabase, type SqlResponses } from '../scripted-database.ts';
 
 const one = (query: Query, text: string) => query(text);
 

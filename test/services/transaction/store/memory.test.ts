@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { MemoryTransactionStore } from '../../../../src/entries/transaction.js';
-import { storeConformance } from './conformance.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { MemoryTransactionStore } from '../../../../src/entries/transaction.ts';
+import { storeConformance } from './conformance.ts';
 
 storeConformance('a store in memory', () => {
   const clock = new VirtualClock();

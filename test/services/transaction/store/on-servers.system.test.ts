@@ -1,6 +1,6 @@
-import { onEachServer } from '../databases.js';
-import { sharedWriteCases } from './shared-write-cases.js';
-import { tableCases } from './table-cases.js';
+import { onEachServer } from '../databases.ts';
+import { sharedWriteCases } from './shared-write-cases.ts';
+import { tableCases } from './table-cases.ts';
 
 onEachServer('TransactionTable', tableCases);
 onEachServer('concurrent writes to a TransactionTable', sharedWriteCases);

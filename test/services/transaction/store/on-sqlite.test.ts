@@ -1,6 +1,6 @@
-import { onSqlite } from '../databases.js';
-import { sharedWriteCases } from './shared-write-cases.js';
-import { tableCases } from './table-cases.js';
+import { onSqlite } from '../databases.ts';
+import { sharedWriteCases } from './shared-write-cases.ts';
+import { tableCases } from './table-cases.ts';
 
 onSqlite('TransactionTable', tableCases);
 onSqlite('concurrent writes to a TransactionTable', sharedWriteCases);

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { Database, type SqlDialect } from '../../../../src/io/sql/database.js';
-import { registerPool } from '../../../../src/io/sql/pools.js';
-import { renewLeases } from '../../../../src/services/transaction/store/renewal.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+import { Database, type SqlDialect } from '../../../../src/io/sql/database.ts';
+import { registerPool } from '../../../../src/io/sql/pools.ts';
+import { renewLeases } from '../../../../src/services/transaction/store/renewal.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
 const renewal = { table: 't', owner: 'me', ids: [...'abcde'], leaseMs: 8999.5 };
 const never = () => new Promise<never>(() => {});

@@ -3,9 +3,9 @@ import {
   replicatedTransactions,
   transactionState,
   type TransactionStore,
-} from '../../../../src/entries/transaction.js';
-import { FEW_HEARTBEATS, StateCluster } from '../../../replication/state/cluster.js';
-import { storeConformance } from './conformance.js';
+} from '../../../../src/entries/transaction.ts';
+import { FEW_HEARTBEATS, StateCluster } from '../../../replication/state/cluster.ts';
+import { storeConformance } from './conformance.ts';
 
 let cluster: StateCluster<typeof transactionState>;
 beforeAll(async () => void (cluster = await StateCluster.start(transactionState, FEW_HEARTBEATS)));

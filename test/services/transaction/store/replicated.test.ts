@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../../src/entries/core.js';
-import { replicatedTransactions } from '../../../../src/entries/transaction.js';
+import { QuorateError } from '../../../../src/entries/core.ts';
+import { replicatedTransactions } from '../../../../src/entries/transaction.ts';
 
 const get = async (ids: string[]) => ids.map((id) => ({ id, owner: id === 'taken' ? 'other' : 'me' }));
 const refuse = (code: string) => () => Promise.reject(new QuorateError(code, 'refused'));

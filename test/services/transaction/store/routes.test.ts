@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { TransactionTable } from '../../../../src/entries/transaction.js';
-import { onSqlite } from '../databases.js';
-import { smallPool } from '../xa/small-pool.js';
+import { TransactionTable } from '../../../../src/entries/transaction.ts';
+import { onSqlite } from '../databases.ts';
+import { smallPool } from '../xa/small-pool.ts';
 
 onSqlite('a TransactionTable with separate pools', (fixture) => {
   it.each<[string, string, (table: TransactionTable) => Promise<unknown>]>([

@@ -1,17 +1,17 @@
 import { beforeAll, expect, it } from 'vitest';
-import { seededRandom } from '../../../../src/entries/core.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
 import {
   MemoryTransactionStore,
   TransactionTable,
   type TransactionChange,
   type TransactionHistory,
   type TransactionStore,
-} from '../../../../src/entries/transaction.js';
-import { MAX_BULK_LENGTH, MAX_BULK_STEPS } from '../../../../src/services/transaction/store/bulk-writes.js';
-import { BATCH_SIZE } from '../../../../src/services/transaction/store/shared-writes.js';
-import { seedsFor } from '../../../support/budget.js';
-import type { DatabaseFixture } from '../databases.js';
-import { connectionReset, intercept } from '../intercept.js';
+} from '../../../../src/entries/transaction.ts';
+import { MAX_BULK_LENGTH, MAX_BULK_STEPS } from '../../../../src/services/transaction/store/bulk-writes.ts';
+import { BATCH_SIZE } from '../../../../src/services/transaction/store/shared-writes.ts';
+import { seedsFor } from '../../../support/budget.ts';
+import type { DatabaseFixture } from '../databases.ts';
+import { connectionReset, intercept } from '../intercept.ts';
 
 export const HOUR_MS = 3_600_000;
 

@@ -1,8 +1,8 @@
 import { beforeAll, expect, it } from 'vitest';
-import { Database, TransactionTable, type TransactionHistory } from '../../../../src/entries/transaction.js';
-import { onDatabases, onEachServer } from '../databases.js';
-import { intercept } from '../intercept.js';
-import { create, HOUR_MS, newIds } from './shared-write-cases.js';
+import { Database, TransactionTable, type TransactionHistory } from '../../../../src/entries/transaction.ts';
+import { onDatabases, onEachServer } from '../databases.ts';
+import { intercept } from '../intercept.ts';
+import { create, HOUR_MS, newIds } from './shared-write-cases.ts';
 
 onEachServer('TransactionTable writes on a database server', (here) => {
   beforeAll(() => new TransactionTable(here.database).createTables());

@@ -3,9 +3,9 @@ import {
   replicatedTransactions,
   transactionState,
   type TransactionStore,
-} from '../../../../src/entries/transaction.js';
-import { FEW_HEARTBEATS, StateCluster } from '../../../replication/state/cluster.js';
-import { storeConformance } from './conformance.js';
+} from '../../../../src/entries/transaction.ts';
+import { FEW_HEARTBEATS, StateCluster } from '../../../replication/state/cluster.ts';
+import { storeConformance } from './conformance.ts';
 
 const cluster = new StateCluster<typeof transactionState>();
 /** A store whose calls advance virtual time until they settle. */

@@ -1,8 +1,8 @@
 import { beforeAll, expect, it } from 'vitest';
-import { TransactionTable } from '../../../../src/entries/transaction.js';
-import { cutConnection } from '../cut-connection.js';
-import type { DatabaseFixture } from '../databases.js';
-import { storeConformance } from './conformance.js';
+import { TransactionTable } from '../../../../src/entries/transaction.ts';
+import { cutConnection } from '../cut-connection.ts';
+import type { DatabaseFixture } from '../databases.ts';
+import { storeConformance } from './conformance.ts';
 
 export function tableCases(fixture: DatabaseFixture): void {
   let store: TransactionTable;

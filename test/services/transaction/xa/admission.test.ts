@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Database } from '../../../../src/entries/transaction.js';
-import { registerPool, sharedPool } from '../../../../src/io/sql/pools.js';
-import { Admission } from '../../../../src/services/transaction/xa/admission.js';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { Database } from '../../../../src/entries/transaction.ts';
+import { registerPool, sharedPool } from '../../../../src/io/sql/pools.ts';
+import { Admission } from '../../../../src/services/transaction/xa/admission.ts';
 
 it.each([
   ['stops probing a pool that has reached its known size', 2, false],

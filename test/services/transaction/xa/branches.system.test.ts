@@ -1,9 +1,9 @@
 import pg from 'pg';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { postgresDatabase, XaBranches, type Branch, type Query } from '../../../../src/entries/transaction.js';
-import { isThorough } from '../../../support/budget.js';
-import { ALL_SERVERS, onDatabases } from '../databases.js';
-import { TestCoordinator } from '../test-coordinator.js';
+import { postgresDatabase, XaBranches, type Branch, type Query } from '../../../../src/entries/transaction.ts';
+import { isThorough } from '../../../support/budget.ts';
+import { ALL_SERVERS, onDatabases } from '../databases.ts';
+import { TestCoordinator } from '../test-coordinator.ts';
 
 onDatabases(ALL_SERVERS, 'an XA branch', (here) => {
   const coordinator = new TestCoordinator();

@@ -1,11 +1,11 @@
 import Sqlite from 'libsql';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { sqliteDatabase, XaBranches, type TransactionState } from '../../../../src/entries/transaction.js';
-import { PIN_MS } from '../../../../src/services/transaction/xa/pinned-connections.js';
-import { connectionReset } from '../intercept.js';
-import { MockServer } from '../mock-server.js';
-import { Latch } from '../latch.js';
-import { smallPool } from './small-pool.js';
+import { sqliteDatabase, XaBranches, type TransactionState } from '../../../../src/entries/transaction.ts';
+import { PIN_MS } from '../../../../src/services/transaction/xa/pinned-connections.ts';
+import { connectionReset } from '../intercept.ts';
+import { MockServer } from '../mock-server.ts';
+import { Latch } from '../latch.ts';
+import { smallPool } from './small-pool.ts';
 
 const coordinator = 'the-coordinator-of-the-shop';
 const contextOf = (transaction: string) => ({ transaction, branch: "d'é:%", signal: new AbortController().signal });

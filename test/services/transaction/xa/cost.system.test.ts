@@ -1,9 +1,9 @@
 import { beforeAll, expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { openCoordinator, saga, TransactionTable, XaBranches, type Step } from '../../../../src/entries/transaction.js';
-import { onEachServer } from '../databases.js';
-import { intercept } from '../intercept.js';
-import { Latch } from '../latch.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { openCoordinator, saga, TransactionTable, XaBranches, type Step } from '../../../../src/entries/transaction.ts';
+import { onEachServer } from '../databases.ts';
+import { intercept } from '../intercept.ts';
+import { Latch } from '../latch.ts';
 
 const coordinator = 'the-coordinator-of-costs';
 

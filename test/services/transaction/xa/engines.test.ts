@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { mysqlXa } from '../../../../src/services/transaction/xa/mysql.js';
-import { postgresXa } from '../../../../src/services/transaction/xa/postgres.js';
-import { driverError, scriptedDatabase } from '../scripted-database.js';
+import { mysqlXa } from '../../../../src/services/transaction/xa/mysql.ts';
+import { postgresXa } from '../../../../src/services/transaction/xa/postgres.ts';
+import { driverError, scriptedDatabase } from '../scripted-database.ts';
 
 const coordinator = 'sixteen-letters-';
 const id = { coordinator, transaction: 't', branch: 'b' };

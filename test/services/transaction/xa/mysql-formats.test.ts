@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Database, XaBranches } from '../../../../src/entries/transaction.js';
-import { catchWarnings } from '../../../support/warnings.js';
+import { Database, XaBranches } from '../../../../src/entries/transaction.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
 
 const coordinator = '0f9c1c1e-5d0e-4c57-9a3b-3a1d0f1f8f11';
 

@@ -1,10 +1,10 @@
 import { beforeAll, expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { XaBranches, type Database, type Query, type XaOptions } from '../../../../src/entries/transaction.js';
-import { CLOSING_MS, PIN_MS, COOLDOWN_MS } from '../../../../src/services/transaction/xa/pinned-connections.js';
-import { onDatabases } from '../databases.js';
-import { connectionReset, intercept, withClock } from '../intercept.js';
-import { TestCoordinator } from '../test-coordinator.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { XaBranches, type Database, type Query, type XaOptions } from '../../../../src/entries/transaction.ts';
+import { CLOSING_MS, PIN_MS, COOLDOWN_MS } from '../../../../src/services/transaction/xa/pinned-connections.ts';
+import { onDatabases } from '../databases.ts';
+import { connectionReset, intercept, withClock } from '../intercept.ts';
+import { TestCoordinator } from '../test-coordinator.ts';
 
 onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) => {
   const coordinator = new TestCoordinator();

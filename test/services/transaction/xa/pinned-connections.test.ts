@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import type { Query } from '../../../../src/entries/transaction.js';
+import type { Query } from '../../../../src/entries/transaction.ts';
 import {
   CLOSING_MS,
   PIN_MS,
   PinnedConnections,
   COOLDOWN_MS,
-} from '../../../../src/services/transaction/xa/pinned-connections.js';
-import { scriptedDatabase } from '../scripted-database.js';
+} from '../../../../src/services/transaction/xa/pinned-connections.ts';
+import { scriptedDatabase } from '../scripted-database.ts';
 
 function start() {
   const server = scriptedDatabase('mysql');

@@ -7,10 +7,10 @@ import {
   postgresDatabase,
   XaBranches,
   type Database,
-} from '../../../../src/entries/transaction.js';
-import { ALL_SERVERS, onDatabases } from '../databases.js';
-import { TestCoordinator } from '../test-coordinator.js';
-import { smallPool } from './small-pool.js';
+} from '../../../../src/entries/transaction.ts';
+import { ALL_SERVERS, onDatabases } from '../databases.ts';
+import { TestCoordinator } from '../test-coordinator.ts';
+import { smallPool } from './small-pool.ts';
 
 onDatabases(ALL_SERVERS, 'XA on a realistically configured server', (here) => {
   const coordinator = new TestCoordinator();

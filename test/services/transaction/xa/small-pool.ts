@@ -1,4 +1,4 @@
-import { Database, type SqlConnection } from '../../../../src/entries/transaction.js';
+import { Database, type SqlConnection } from '../../../../src/entries/transaction.ts';
 
 /** Wraps a database in a pool of `size` connections that serves callers in FIFO order. */
 export function smallPool(database: Database, size: number): Database {

@@ -1,7 +1,7 @@
-import { AnchorHash, MementoHash, type BucketState, type Key } from '../../../../src/entries/hashing.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, type Target, type Verdict } from '../target.js';
-import { decodeValue, encodeValue, mutateOften } from '../values.js';
+import { AnchorHash, MementoHash, type BucketState, type Key } from '../../../../src/entries/hashing.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, type Target, type Verdict } from '../target.ts';
+import { decodeValue, encodeValue, mutateOften } from '../values.ts';
 
 /** How to create and restore a {@link MementoHash} or an {@link AnchorHash}. */
 interface Algorithm<Hash extends MementoHash | AnchorHash> {

@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto';
-import { findCertificateMismatch } from '../../../../src/io/transport/stream/handshake.js';
-import { namesIn } from '../../../../src/io/transport/tcp/certificate.js';
-import { der, objectId, sequence } from '../der.js';
-import { concatenate } from '../mutate.js';
-import type { Random } from '../random.js';
-import { ensure, ensureSame, type Target } from '../target.js';
+import { findCertificateMismatch } from '../../../../src/io/transport/stream/handshake.ts';
+import { namesIn } from '../../../../src/io/transport/tcp/certificate.ts';
+import { der, objectId, sequence } from '../der.ts';
+import { concatenate } from '../mutate.ts';
+import type { Random } from '../random.ts';
+import { ensure, ensureSame, type Target } from '../target.ts';
 
 const encoder = new TextEncoder();
 

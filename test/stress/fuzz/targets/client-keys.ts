@@ -8,11 +8,11 @@ import {
   uriKey,
   urlParameter,
   type ProxyEndpoint,
-} from '../../../../src/entries/balancer.js';
-import { canonicalIp } from '../../../../src/entries/id.js';
-import { concatenate } from '../mutate.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, type Target } from '../target.js';
+} from '../../../../src/entries/balancer.ts';
+import { canonicalIp } from '../../../../src/entries/id.ts';
+import { concatenate } from '../mutate.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, type Target } from '../target.ts';
 
 const SIGNATURE = Uint8Array.of(0x0d, 0x0a, 0x0d, 0x0a, 0x00, 0x0d, 0x0a, 0x51, 0x55, 0x49, 0x54, 0x0a);
 const MAX_PROXY_HEADER_BYTES = 16 + 65_535;

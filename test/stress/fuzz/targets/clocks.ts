@@ -8,10 +8,10 @@ import {
   isCausalContext,
   isVersionVector,
   type CausalContext,
-} from '../../../../src/entries/clock.js';
-import { answerComparison, beginComparison, RangeSet } from '../../../../src/entries/merge/ranges.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, sizeOf, type Target } from '../target.js';
+} from '../../../../src/entries/clock.ts';
+import { answerComparison, beginComparison, RangeSet } from '../../../../src/entries/merge/ranges.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, sizeOf, type Target } from '../target.ts';
 
 /** Fuzzes encoded version vectors. */
 export const versionVector: Target = {

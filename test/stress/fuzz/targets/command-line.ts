@@ -1,8 +1,8 @@
-import { parseCommand, type Command } from '../../../../src/tools/cli/arguments.js';
-import { runCommand } from '../../../../src/tools/cli/run.js';
-import { UsageError } from '../../../../src/tools/cli/shell.js';
-import type { Random } from '../random.js';
-import { ensure, ensureSame, type Target } from '../target.js';
+import { parseCommand, type Command } from '../../../../src/tools/cli/arguments.ts';
+import { runCommand } from '../../../../src/tools/cli/run.ts';
+import { UsageError } from '../../../../src/tools/cli/shell.ts';
+import type { Random } from '../random.ts';
+import { ensure, ensureSame, type Target } from '../target.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

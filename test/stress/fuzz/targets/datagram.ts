@@ -1,7 +1,7 @@
-import { isNodeId } from '../../../../src/entries/core.js';
-import { isChannelName } from '../../../../src/io/transport/port.js';
-import { encodeDatagram, parseDatagram } from '../../../../src/io/transport/udp/datagram.js';
-import { ensure, ensureSame, type Target } from '../target.js';
+import { isNodeId } from '../../../../src/entries/core.ts';
+import { isChannelName } from '../../../../src/io/transport/port.ts';
+import { encodeDatagram, parseDatagram } from '../../../../src/io/transport/udp/datagram.ts';
+import { ensure, ensureSame, type Target } from '../target.ts';
 
 /** Fuzzes the datagrams of the UDP transport. */
 export const datagram: Target = {

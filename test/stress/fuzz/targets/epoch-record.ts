@@ -1,7 +1,7 @@
-import { formatRecord, parseRecord, type EpochRecord } from '../../../../src/services/primary-backup/record.js';
-import type { Random } from '../random.js';
-import { ensure, ensureSame, type Target } from '../target.js';
-import { mutateValue } from '../values.js';
+import { formatRecord, parseRecord, type EpochRecord } from '../../../../src/services/primary-backup/record.ts';
+import type { Random } from '../random.ts';
+import { ensure, ensureSame, type Target } from '../target.ts';
+import { mutateValue } from '../values.ts';
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 

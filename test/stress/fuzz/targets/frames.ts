@@ -1,7 +1,7 @@
-import { FrameParser, LENGTH_BYTES } from '../../../../src/io/transport/stream/frame.js';
-import { concatenate } from '../mutate.js';
-import { Random as Draws, type Random } from '../random.js';
-import { ensure, ensureSame, type Target } from '../target.js';
+import { FrameParser, LENGTH_BYTES } from '../../../../src/io/transport/stream/frame.ts';
+import { concatenate } from '../mutate.ts';
+import { Random as Draws, type Random } from '../random.ts';
+import { ensure, ensureSame, type Target } from '../target.ts';
 
 const MAX_FRAME_BYTES = 64;
 

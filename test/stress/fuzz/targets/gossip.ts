@@ -1,5 +1,5 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { isNodeId } from '../../../../src/entries/core.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { isNodeId } from '../../../../src/entries/core.ts';
 import {
   create,
   initialState,
@@ -8,11 +8,11 @@ import {
   type Member,
   type MembershipMachineOptions,
   type MembershipMessage,
-} from '../../../../src/entries/membership.js';
-import { encodePacket, parsePacket } from '../../../../src/io/transport/gossip/packet.js';
-import { isChannelName } from '../../../../src/io/transport/port.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, type Target } from '../target.js';
+} from '../../../../src/entries/membership.ts';
+import { encodePacket, parsePacket } from '../../../../src/io/transport/gossip/packet.ts';
+import { isChannelName } from '../../../../src/io/transport/port.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, type Target } from '../target.ts';
 
 /** Fuzzes the packets of the gossip transport. */
 export const gossipPacket: Target = {

@@ -1,6 +1,6 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { isNodeId } from '../../../../src/entries/core.js';
-import { Handshake } from '../../../../src/io/transport/stream/handshake.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { isNodeId } from '../../../../src/entries/core.ts';
+import { Handshake } from '../../../../src/io/transport/stream/handshake.ts';
 import {
   encodeHello,
   encodeProof,
@@ -9,10 +9,10 @@ import {
   MAX_LABEL_LENGTH,
   parseHandshakeFrame,
   type Hello,
-} from '../../../../src/io/transport/stream/hello.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
-import { mutateValue } from '../values.js';
+} from '../../../../src/io/transport/stream/hello.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.ts';
+import { mutateValue } from '../values.ts';
 
 const codec = messagePackCodec();
 const SELF = { id: 'a', cluster: 'test', incarnation: '1', maxFrameBytes: 1024, prover: null };

@@ -1,16 +1,16 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { isNodeId, NOTHING } from '../../../../src/entries/core.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { isNodeId, NOTHING } from '../../../../src/entries/core.ts';
 import {
   create,
   initialState,
   parseMessage,
   type HeartbeatMachine,
   type HeartbeatMessage,
-} from '../../../../src/entries/detector/heartbeats.js';
-import { formatGpid, parseGpid } from '../../../../src/entries/id.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, sizeOf, type Target } from '../target.js';
-import { mutateValue } from '../values.js';
+} from '../../../../src/entries/detector/heartbeats.ts';
+import { formatGpid, parseGpid } from '../../../../src/entries/id.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, sizeOf, type Target } from '../target.ts';
+import { mutateValue } from '../values.ts';
 
 const codec = messagePackCodec();
 const OPTIONS = { gpid: parseGpid('10.0.0.1:1:1:1'), watchAll: true, maxPeers: 4, intervalMs: 1000 };

@@ -5,10 +5,10 @@ import {
   parseGpid,
   parseMessageId,
   type Gpid,
-} from '../../../../src/entries/id.js';
-import { checkAddress } from '../../../../src/io/transport/tcp/address.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, type Target } from '../target.js';
+} from '../../../../src/entries/id.ts';
+import { checkAddress } from '../../../../src/io/transport/tcp/address.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, type Target } from '../target.ts';
 import { formatAddress, parseAddress } from 'quorate/core';
 
 const encoder = new TextEncoder();

@@ -1,8 +1,8 @@
-import { CHECKPOINT, METADATA, replayJournal, SEGMENT, writeJournal, type WrittenJournal } from '../journal-files.js';
-import { MemoryFiles } from '../memory-files.js';
-import { concatenate, damage, mutate } from '../mutate.js';
-import type { Random } from '../random.js';
-import { assertRefusal, ensure, ensureSame, type Target } from '../target.js';
+import { CHECKPOINT, METADATA, replayJournal, SEGMENT, writeJournal, type WrittenJournal } from '../journal-files.ts';
+import { MemoryFiles } from '../memory-files.ts';
+import { concatenate, damage, mutate } from '../mutate.ts';
+import type { Random } from '../random.ts';
+import { assertRefusal, ensure, ensureSame, type Target } from '../target.ts';
 
 const CODES = ['journal-corrupt', 'journal-mismatch', 'journal-missing-file'];
 const NAMES = [METADATA, SEGMENT, CHECKPOINT];

@@ -1,15 +1,15 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { NOTHING } from '../../../../src/entries/core.js';
-import * as raft from '../../../../src/entries/raft.js';
-import * as zab from '../../../../src/entries/zab.js';
-import type { LeaderLogCommand, LeaderLogOutput } from '../../../../src/replication/consensus/leader-log/commands.js';
-import type { LeaderLogMachine } from '../../../../src/replication/consensus/leader-log/machine.js';
-import type { LeaderLogState } from '../../../../src/replication/consensus/leader-log/state.js';
-import { raftMessage } from '../raft-messages.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, type Target } from '../target.js';
-import { mutateValue } from '../values.js';
-import { zabMessage } from '../zab-messages.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { NOTHING } from '../../../../src/entries/core.ts';
+import * as raft from '../../../../src/entries/raft.ts';
+import * as zab from '../../../../src/entries/zab.ts';
+import type { LeaderLogCommand, LeaderLogOutput } from '../../../../src/replication/consensus/leader-log/commands.ts';
+import type { LeaderLogMachine } from '../../../../src/replication/consensus/leader-log/machine.ts';
+import type { LeaderLogState } from '../../../../src/replication/consensus/leader-log/state.ts';
+import { raftMessage } from '../raft-messages.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, type Target } from '../target.ts';
+import { mutateValue } from '../values.ts';
+import { zabMessage } from '../zab-messages.ts';
 
 const codec = messagePackCodec();
 const OPTIONS = { id: 'a', seed: 1, electionTimeoutMs: 100, heartbeatIntervalMs: 10 };

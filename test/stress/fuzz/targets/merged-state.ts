@@ -1,6 +1,6 @@
-import { counter, map, MergeState, register, set } from '../../../../src/entries/merge.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, type Target } from '../target.js';
+import { counter, map, MergeState, register, set } from '../../../../src/entries/merge.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, type Target } from '../target.ts';
 
 const shape = { tags: set<string | number>(), title: register<unknown>(), counts: map(counter()) };
 

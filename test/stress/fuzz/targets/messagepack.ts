@@ -1,6 +1,6 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { tryDecode, ensure, ensureSame, isWellFormed, sizeOf, type Target } from '../target.js';
-import { anyValue } from '../values.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { tryDecode, ensure, ensureSame, isWellFormed, sizeOf, type Target } from '../target.ts';
+import { anyValue } from '../values.ts';
 
 const codec = messagePackCodec();
 const MAX_DEPTH = 64;

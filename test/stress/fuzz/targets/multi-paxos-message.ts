@@ -1,10 +1,10 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import type { Codec } from '../../../../src/entries/core.js';
-import { multiPaxosCodec } from '../../../../src/replication/paxos/multi-paxos/message-codec.js';
-import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.js';
-import { multiPaxosMessage } from '../multi-paxos-messages.js';
-import { tryDecode, ensure, ensureSame, isWellFormed, type Target, type Verdict } from '../target.js';
-import { mutateValue } from '../values.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import type { Codec } from '../../../../src/entries/core.ts';
+import { multiPaxosCodec } from '../../../../src/replication/paxos/multi-paxos/message-codec.ts';
+import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.ts';
+import { multiPaxosMessage } from '../multi-paxos-messages.ts';
+import { tryDecode, ensure, ensureSame, isWellFormed, type Target, type Verdict } from '../target.ts';
+import { mutateValue } from '../values.ts';
 
 const general = messagePackCodec();
 const compact = multiPaxosCodec();

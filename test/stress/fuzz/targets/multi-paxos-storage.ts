@@ -1,15 +1,15 @@
-import type { JournalRecord } from '../../../../src/entries/core.js';
-import type { MultiPaxosRecord } from '../../../../src/replication/paxos/multi-paxos/entry.js';
+import type { JournalRecord } from '../../../../src/entries/core.ts';
+import type { MultiPaxosRecord } from '../../../../src/replication/paxos/multi-paxos/entry.ts';
 import {
   decodeRecord,
   encodeRecords,
   snapshotHeader,
-} from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
-import { anyBallot, anyEntry, anyMembership } from '../multi-paxos-messages.js';
-import { concatenate } from '../mutate.js';
-import type { Random } from '../random.js';
-import { checkSnapshot } from '../snapshots.js';
-import { tryDecode, ensure, ensureSame, isWellFormed, type Target } from '../target.js';
+} from '../../../../src/replication/paxos/multi-paxos/record-codec.ts';
+import { anyBallot, anyEntry, anyMembership } from '../multi-paxos-messages.ts';
+import { concatenate } from '../mutate.ts';
+import type { Random } from '../random.ts';
+import { checkSnapshot } from '../snapshots.ts';
+import { tryDecode, ensure, ensureSame, isWellFormed, type Target } from '../target.ts';
 
 /** Fuzzes Multi-Paxos journal records. The first input byte is the record's journal index. */
 export const multiPaxosRecord: Target = {

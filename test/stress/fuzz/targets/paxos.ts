@@ -1,5 +1,5 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { NOTHING, type Input } from '../../../../src/entries/core.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { NOTHING, type Input } from '../../../../src/entries/core.ts';
 import {
   compareBallots,
   createFastPaxos,
@@ -11,12 +11,12 @@ import {
   type PaxosMachine,
   type PaxosMessage,
   type PaxosRecord,
-} from '../../../../src/entries/paxos/core.js';
-import { decodeRecord, encodeRecord } from '../../../../src/replication/paxos/single-decree/record-codec.js';
-import { anyBallot } from '../multi-paxos-messages.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, isWellFormed, type Target } from '../target.js';
-import { mutateValue } from '../values.js';
+} from '../../../../src/entries/paxos/core.ts';
+import { decodeRecord, encodeRecord } from '../../../../src/replication/paxos/single-decree/record-codec.ts';
+import { anyBallot } from '../multi-paxos-messages.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, isWellFormed, type Target } from '../target.ts';
+import { mutateValue } from '../values.ts';
 
 const codec = messagePackCodec();
 

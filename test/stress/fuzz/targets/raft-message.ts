@@ -1,13 +1,13 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import type { Codec } from '../../../../src/entries/core.js';
-import { parseMessage as parsePrimaryBackupMessage } from '../../../../src/entries/primary-backup.js';
-import { parseMessage, raftCodec } from '../../../../src/entries/raft.js';
-import { parseMessage as parseZabMessage } from '../../../../src/entries/zab.js';
-import { primaryBackupMessage } from '../primary-backup-messages.js';
-import { raftMessage } from '../raft-messages.js';
-import { tryDecode, ensure, ensureSame, isWellFormed, sizeOf, type Target, type Verdict } from '../target.js';
-import { mutateValue } from '../values.js';
-import { zabMessage } from '../zab-messages.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import type { Codec } from '../../../../src/entries/core.ts';
+import { parseMessage as parsePrimaryBackupMessage } from '../../../../src/entries/primary-backup.ts';
+import { parseMessage, raftCodec } from '../../../../src/entries/raft.ts';
+import { parseMessage as parseZabMessage } from '../../../../src/entries/zab.ts';
+import { primaryBackupMessage } from '../primary-backup-messages.ts';
+import { raftMessage } from '../raft-messages.ts';
+import { tryDecode, ensure, ensureSame, isWellFormed, sizeOf, type Target, type Verdict } from '../target.ts';
+import { mutateValue } from '../values.ts';
+import { zabMessage } from '../zab-messages.ts';
 
 const general = messagePackCodec();
 const compact = raftCodec();

@@ -1,15 +1,15 @@
-import type { JournalRecord } from '../../../../src/entries/core.js';
-import type { RaftRecord } from '../../../../src/entries/raft.js';
+import type { JournalRecord } from '../../../../src/entries/core.ts';
+import type { RaftRecord } from '../../../../src/entries/raft.ts';
 import {
   decodeRecord,
   encodeRecord,
   snapshotHeader,
-} from '../../../../src/replication/consensus/leader-log/record-codec.js';
-import { concatenate } from '../mutate.js';
-import { configuration } from '../raft-messages.js';
-import type { Random } from '../random.js';
-import { checkSnapshot } from '../snapshots.js';
-import { tryDecode, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
+} from '../../../../src/replication/consensus/leader-log/record-codec.ts';
+import { concatenate } from '../mutate.ts';
+import { configuration } from '../raft-messages.ts';
+import type { Random } from '../random.ts';
+import { checkSnapshot } from '../snapshots.ts';
+import { tryDecode, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.ts';
 
 /** Fuzzes Raft journal records. The first input byte is the record's journal index. */
 export const raftRecord: Target = {

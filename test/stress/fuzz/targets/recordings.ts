@@ -1,12 +1,12 @@
-import { parseKeyValueHistory } from '../../../../src/tools/testing/linearizability/json-lines.js';
+import { parseKeyValueHistory } from '../../../../src/tools/testing/linearizability/json-lines.ts';
 import {
   formatRecording,
   parseRecording,
   type RecordedEvent,
-} from '../../../../src/tools/testing/recorder/recording.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, type Target } from '../target.js';
-import { anyValue } from '../values.js';
+} from '../../../../src/tools/testing/recorder/recording.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, type Target } from '../target.ts';
+import { anyValue } from '../values.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

@@ -1,5 +1,5 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { NOTHING, type Input } from '../../../../src/entries/core.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { NOTHING, type Input } from '../../../../src/entries/core.ts';
 import {
   compareBallots,
   initialRegisterState,
@@ -9,12 +9,12 @@ import {
   type Register,
   type RegisterCommand,
   type RegisterMessage,
-} from '../../../../src/entries/paxos/core.js';
-import { decodeRecord, encodeRecords } from '../../../../src/replication/paxos/register/journal.js';
-import type { Random } from '../random.js';
-import { registerMessage, registerRecord } from '../register-messages.js';
-import { tryDecode, ensure, ensureSame, type Target } from '../target.js';
-import { mutateValue } from '../values.js';
+} from '../../../../src/entries/paxos/core.ts';
+import { decodeRecord, encodeRecords } from '../../../../src/replication/paxos/register/journal.ts';
+import type { Random } from '../random.ts';
+import { registerMessage, registerRecord } from '../register-messages.ts';
+import { tryDecode, ensure, ensureSame, type Target } from '../target.ts';
+import { mutateValue } from '../values.ts';
 
 const codec = messagePackCodec();
 

@@ -1,11 +1,11 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import type { Channel, ChannelListener } from '../../../../src/entries/core.js';
-import { openRequests } from '../../../../src/entries/host.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { parseEnvelope, type Envelope } from '../../../../src/io/requests/request-envelope.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, isCount, type Target } from '../target.js';
-import { anyValue, mutateValue } from '../values.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import type { Channel, ChannelListener } from '../../../../src/entries/core.ts';
+import { openRequests } from '../../../../src/entries/host.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { parseEnvelope, type Envelope } from '../../../../src/io/requests/request-envelope.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, isCount, type Target } from '../target.ts';
+import { anyValue, mutateValue } from '../values.ts';
 
 const codec = messagePackCodec();
 const MAX_SERVING = 3;

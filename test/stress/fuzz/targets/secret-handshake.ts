@@ -1,9 +1,9 @@
-import { Handshake, type Verdict } from '../../../../src/io/transport/stream/handshake.js';
-import { encodeRefusal, parseHandshakeFrame } from '../../../../src/io/transport/stream/hello.js';
-import { createProver } from '../../../../src/io/transport/stream/prover.js';
-import { concatenate } from '../mutate.js';
-import type { Random } from '../random.js';
-import { ensure, type Target } from '../target.js';
+import { Handshake, type Verdict } from '../../../../src/io/transport/stream/handshake.ts';
+import { encodeRefusal, parseHandshakeFrame } from '../../../../src/io/transport/stream/hello.ts';
+import { createProver } from '../../../../src/io/transport/stream/prover.ts';
+import { concatenate } from '../mutate.ts';
+import type { Random } from '../random.ts';
+import { ensure, type Target } from '../target.ts';
 
 /** The secret lists that a side can have. The first secret signs, and any secret verifies. */
 const SECRETS = [['number one'], ['number two', 'number one'], ['number three'], ['number one', 'number two'], []].map(

@@ -1,8 +1,8 @@
-import { RoundRobin } from '../../../../src/entries/balancer.js';
-import { CookieSessions, type CookieMode } from '../../../../src/entries/balancer/layers.js';
-import { hmacSigner } from '../../../../src/entries/balancer/node.js';
-import type { Random } from '../random.js';
-import { ensure, ensureSame, type Target } from '../target.js';
+import { RoundRobin } from '../../../../src/entries/balancer.ts';
+import { CookieSessions, type CookieMode } from '../../../../src/entries/balancer/layers.ts';
+import { hmacSigner } from '../../../../src/entries/balancer/node.ts';
+import type { Random } from '../random.ts';
+import { ensure, ensureSame, type Target } from '../target.ts';
 
 const NODES = ['a', '10.0.0.1:80', '[fd00::1]:80'];
 const NOW = 1_700_000_000_000;

@@ -1,8 +1,8 @@
-import type { Key } from '../../../../src/entries/hashing.js';
-import { newerMap, ShardMap, type Shard } from '../../../../src/entries/hashing/sharding.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, sizeOf, type Target } from '../target.js';
-import { decodeValue, encodeValue, mutateOften } from '../values.js';
+import type { Key } from '../../../../src/entries/hashing.ts';
+import { newerMap, ShardMap, type Shard } from '../../../../src/entries/hashing/sharding.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, sizeOf, type Target } from '../target.ts';
+import { decodeValue, encodeValue, mutateOften } from '../values.ts';
 
 const ALPHABET = ['a', 'b', 'z', '~', ' ', '\u00e9', '\uffee', '\u{1f600}'];
 /** The largest accepted `epoch` and `nextId`. */

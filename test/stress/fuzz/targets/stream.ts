@@ -1,16 +1,16 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import type {
   ByteStream,
   ByteStreamListener,
   StreamConnector,
-} from '../../../../src/io/transport/stream/byte-stream.js';
-import { encodeHello } from '../../../../src/io/transport/stream/hello.js';
-import { StreamNode } from '../../../../src/io/transport/stream/node.js';
-import { checkStreamOptions } from '../../../../src/io/transport/stream/options.js';
-import { concatenate } from '../mutate.js';
-import type { Random } from '../random.js';
-import { ensure, ensureSame, type Target } from '../target.js';
-import { anyValue } from '../values.js';
+} from '../../../../src/io/transport/stream/byte-stream.ts';
+import { encodeHello } from '../../../../src/io/transport/stream/hello.ts';
+import { StreamNode } from '../../../../src/io/transport/stream/node.ts';
+import { checkStreamOptions } from '../../../../src/io/transport/stream/options.ts';
+import { concatenate } from '../mutate.ts';
+import type { Random } from '../random.ts';
+import { ensure, ensureSame, type Target } from '../target.ts';
+import { anyValue } from '../values.ts';
 
 const codec = messagePackCodec();
 const MAX_FRAME_BYTES = 512;

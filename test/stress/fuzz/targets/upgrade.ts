@@ -1,13 +1,13 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer, get, type Server } from 'node:http';
-import type { ByteStream, StreamRefusal } from '../../../../src/io/transport/stream/byte-stream.js';
-import { Acceptor } from '../../../../src/io/transport/websocket/node/acceptor.js';
-import { loadWs } from '../../../../src/io/transport/websocket/node/load-ws.js';
-import { checkWebSocketOptions } from '../../../../src/io/transport/websocket/node/options.js';
-import { FakeHttpSocket } from '../fake-socket.js';
-import { concatenate } from '../mutate.js';
-import type { Random } from '../random.js';
-import { ensure, type Target } from '../target.js';
+import type { ByteStream, StreamRefusal } from '../../../../src/io/transport/stream/byte-stream.ts';
+import { Acceptor } from '../../../../src/io/transport/websocket/node/acceptor.ts';
+import { loadWs } from '../../../../src/io/transport/websocket/node/load-ws.ts';
+import { checkWebSocketOptions } from '../../../../src/io/transport/websocket/node/options.ts';
+import { FakeHttpSocket } from '../fake-socket.ts';
+import { concatenate } from '../mutate.ts';
+import type { Random } from '../random.ts';
+import { ensure, type Target } from '../target.ts';
 
 const PATH = '/quorate';
 const ORIGINS = ['https://app.example', 'http://localhost:8080'];

@@ -1,10 +1,10 @@
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { isNodeId } from '../../../../src/entries/core.js';
-import { encodeHello, parseHello, type Hello } from '../../../../src/io/transport/worker/hello.js';
-import { PacketReader, PacketWriter } from '../../../../src/io/transport/worker/packet.js';
-import type { Random } from '../random.js';
-import { tryDecode, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
-import { mutateValue } from '../values.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { isNodeId } from '../../../../src/entries/core.ts';
+import { encodeHello, parseHello, type Hello } from '../../../../src/io/transport/worker/hello.ts';
+import { PacketReader, PacketWriter } from '../../../../src/io/transport/worker/packet.ts';
+import type { Random } from '../random.ts';
+import { tryDecode, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.ts';
+import { mutateValue } from '../values.ts';
 
 const codec = messagePackCodec();
 const MAX_MESSAGE_BYTES = 64;

@@ -1,11 +1,11 @@
-import { NOTHING, type Decision, type NodeId } from '../../../../src/entries/core.js';
-import { always, sometimes, type NetworkModel } from '../../../../src/entries/testing.js';
-import { replay, type ZabOutput, type ZabState } from '../../../../src/entries/zab.js';
-import { payloadBytes } from '../../../../src/replication/consensus/entry-size.js';
-import type { LeaderLogCommand } from '../../../../src/replication/consensus/leader-log/commands.js';
-import type { Entry } from '../../../../src/replication/consensus/leader-log/entry.js';
-import { newElection } from '../../../../src/replication/zab/state.js';
-import { applyAtOnce, describe, FIRST_TERM, normalize, renumber, serverIds, sortById } from '../leader-log.js';
+import { NOTHING, type Decision, type NodeId } from '../../../../src/entries/core.ts';
+import { always, sometimes, type NetworkModel } from '../../../../src/entries/testing.ts';
+import { replay, type ZabOutput, type ZabState } from '../../../../src/entries/zab.ts';
+import { payloadBytes } from '../../../../src/replication/consensus/entry-size.ts';
+import type { LeaderLogCommand } from '../../../../src/replication/consensus/leader-log/commands.ts';
+import type { Entry } from '../../../../src/replication/consensus/leader-log/entry.ts';
+import { newElection } from '../../../../src/replication/zab/state.ts';
+import { applyAtOnce, describe, FIRST_TERM, normalize, renumber, serverIds, sortById } from '../leader-log.ts';
 import {
   ARMED,
   bootstrapState,
@@ -15,7 +15,7 @@ import {
   type Server,
   type StateOf,
   type TimedZabState,
-} from './harness.js';
+} from './harness.ts';
 import {
   invariants,
   withSequence,
@@ -23,7 +23,7 @@ import {
   type Sequence,
   type Transaction,
   type ZabHistory,
-} from './invariants.js';
+} from './invariants.ts';
 
 /** Options for {@link zab}. */
 export interface ZabModelOptions {

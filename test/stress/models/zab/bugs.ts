@@ -1,4 +1,4 @@
-import type { Bug } from './harness.js';
+import type { Bug } from './harness.ts';
 
 /** Bugs in discovery, synchronisation and broadcast. */
 export const broadcastBugs = {

@@ -1,7 +1,7 @@
-import { NOTHING, type NodeId } from '../../../../src/entries/core.js';
-import { always, eventually, sometimes, type Envelope, type NetworkModel } from '../../../../src/entries/testing.js';
-import { replay, type ZabMessage, type ZabState } from '../../../../src/entries/zab.js';
-import { describe, normalize, serverIds } from '../leader-log.js';
+import { NOTHING, type NodeId } from '../../../../src/entries/core.ts';
+import { always, eventually, sometimes, type Envelope, type NetworkModel } from '../../../../src/entries/testing.ts';
+import { replay, type ZabMessage, type ZabState } from '../../../../src/entries/zab.ts';
+import { describe, normalize, serverIds } from '../leader-log.ts';
 import {
   ARMED,
   bootstrapState,
@@ -11,7 +11,7 @@ import {
   type Server,
   type StateOf,
   type TimedZabState,
-} from './harness.js';
+} from './harness.ts';
 
 /** Options for {@link zabElection}. */
 export interface ElectionModelOptions {

@@ -1,9 +1,9 @@
-import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../../src/entries/core.js';
-import type { MachineModel } from '../../../../src/entries/testing.js';
-import * as zab from '../../../../src/entries/zab.js';
-import type { LeaderLogCommand } from '../../../../src/replication/consensus/leader-log/commands.js';
-import type { LeaderLogRecord } from '../../../../src/replication/consensus/leader-log/entry.js';
-import { bootstrapEntry } from '../leader-log.js';
+import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../../src/entries/core.ts';
+import type { MachineModel } from '../../../../src/entries/testing.ts';
+import * as zab from '../../../../src/entries/zab.ts';
+import type { LeaderLogCommand } from '../../../../src/replication/consensus/leader-log/commands.ts';
+import type { LeaderLogRecord } from '../../../../src/replication/consensus/leader-log/entry.ts';
+import { bootstrapEntry } from '../leader-log.ts';
 
 /** An input of a `ZabMachine`. */
 export type ZabInput = Input<zab.ZabMessage, LeaderLogCommand>;

@@ -1,8 +1,8 @@
-import { exploreMachines } from '../../../../src/entries/testing.js';
-import type { NamedModel } from '../index.js';
-import { zab, zabSymmetry, type ZabModelOptions } from './broadcast.js';
-import { broadcastBugs, electionBugs } from './bugs.js';
-import { differentHistories, zabElection } from './election.js';
+import { exploreMachines } from '../../../../src/entries/testing.ts';
+import type { NamedModel } from '../index.ts';
+import { zab, zabSymmetry, type ZabModelOptions } from './broadcast.ts';
+import { broadcastBugs, electionBugs } from './bugs.ts';
+import { differentHistories, zabElection } from './election.ts';
 
 type BroadcastBug = keyof typeof broadcastBugs;
 

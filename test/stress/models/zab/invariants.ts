@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../../src/entries/core.js';
+import type { NodeId } from '../../../../src/entries/core.ts';
 
 /** An entry that a server delivered: an update, or its epoch's NEWLEADER if `id` is 0. */
 export interface Transaction {

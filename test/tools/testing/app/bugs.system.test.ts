@@ -1,6 +1,6 @@
 import { exploreFaults } from 'quorate/app/testing';
 import { expect, it } from 'vitest';
-import { bugs, scenarioOf } from './bugs.js';
+import { bugs, scenarioOf } from './bugs.ts';
 
 const messageOf = (exploration: Promise<unknown>) =>
   exploration.then(

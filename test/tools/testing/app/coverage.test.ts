@@ -3,7 +3,7 @@ import { exploreFaults, fake, openTestApp } from 'quorate/app/testing';
 import { Mutex, Tasks } from 'quorate/coordination';
 import { saga } from 'quorate/transaction';
 import { expect, it } from 'vitest';
-import { sleep } from './shop.js';
+import { sleep } from './shop.ts';
 
 const database = new Sqlite(':memory:');
 database.exec('CREATE TABLE carts (items integer, paid integer); INSERT INTO carts VALUES (0, 0)');

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { FaultPoints, type FaultPhase } from '../../../../src/tools/testing/app/fault-points.js';
-import type { SimulatedProcess } from '../../../../src/tools/testing/app/process.js';
+import { FaultPoints, type FaultPhase } from '../../../../src/tools/testing/app/fault-points.ts';
+import type { SimulatedProcess } from '../../../../src/tools/testing/app/process.ts';
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 const job = { code: 'mail', item: 'job 1' };

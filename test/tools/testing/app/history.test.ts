@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { History } from '../../../../src/tools/testing/app/history.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { History } from '../../../../src/tools/testing/app/history.ts';
 
 const open = (repeats: string[] = []) => new History(1, new VirtualClock(), { repeats } as never, undefined);
 const tagsIn = (history: History) =>

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { runInThisContext } from 'node:vm';
 import { expect, it, onTestFinished } from 'vitest';
-import { resetIdPackages, trackFill } from '../../../../src/tools/testing/app/id-packages.js';
-import { Replacements } from '../../../../src/tools/testing/app/replace.js';
+import { resetIdPackages, trackFill } from '../../../../src/tools/testing/app/id-packages.ts';
+import { Replacements } from '../../../../src/tools/testing/app/replace.ts';
 
 /** Calls `trackFill` from a file of a package. */
 function fillIn(file: string, view = new Uint8Array(16)): boolean {

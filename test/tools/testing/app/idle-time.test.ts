@@ -2,8 +2,8 @@ import { openTestApp } from 'quorate/app/testing';
 import { Mutex } from 'quorate/coordination';
 import { saga } from 'quorate/transaction';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Timeline } from '../../../../src/tools/testing/state/timeline.js';
-import { sleep } from './shop.js';
+import { Timeline } from '../../../../src/tools/testing/state/timeline.ts';
+import { sleep } from './shop.ts';
 
 const HOUR = 3_600_000;
 

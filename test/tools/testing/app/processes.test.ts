@@ -4,9 +4,9 @@ import { openTestApp } from 'quorate/app/testing';
 import { Mutex } from 'quorate/coordination';
 import { QuorateError, seededRandom, systemClock } from 'quorate/core';
 import { expect, it } from 'vitest';
-import { holdProcess, processHolds } from '../../../../src/base/waiting/process-hold.js';
-import { tearingFiles } from '../../../../src/tools/testing/app/files.js';
-import { sleep } from './shop.js';
+import { holdProcess, processHolds } from '../../../../src/base/waiting/process-hold.ts';
+import { tearingFiles } from '../../../../src/tools/testing/app/files.ts';
+import { sleep } from './shop.ts';
 
 const singleMember = { members: 1 };
 

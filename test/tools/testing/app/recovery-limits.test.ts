@@ -4,7 +4,7 @@ import { exploreFaults, fake, openTestApp, type DatabaseTestApp } from 'quorate/
 import { RetryLaterError } from 'quorate/jobs';
 import { BranchFence, HalfMessages, Outbox } from 'quorate/transaction';
 import { describe, expect, it } from 'vitest';
-import { catchWarnings } from '../../../support/warnings.js';
+import { catchWarnings } from '../../../support/warnings.ts';
 
 const HOUR = 3_600_000;
 const database = new Sqlite(':memory:');

@@ -3,8 +3,8 @@ import { exploreFaults, fake, openTestApp, type DatabaseTestApp } from 'quorate/
 import { Mutex, Tasks } from 'quorate/coordination';
 import { Outbox, saga } from 'quorate/transaction';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Timeline } from '../../../../src/tools/testing/state/timeline.js';
-import { sleep } from './shop.js';
+import { Timeline } from '../../../../src/tools/testing/state/timeline.ts';
+import { sleep } from './shop.ts';
 
 const HOUR = 3_600_000;
 const database = new Sqlite(':memory:');

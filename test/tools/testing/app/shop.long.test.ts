@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { seedsFor } from '../../../support/budget.js';
-import { runShop } from './shop.js';
+import { seedsFor } from '../../../support/budget.ts';
+import { runShop } from './shop.ts';
 
 it.each(seedsFor(5, 1000))(
   "the shop's orders, charges and stock stay consistent under faults, with seed %i",

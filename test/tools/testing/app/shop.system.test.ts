@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { openTestApp } from 'quorate/app/testing';
-import { shopState, startShop } from '../../../../examples/shop/shop.js';
-import { Stream } from '../../../../src/services/stream/stream.js';
-import { runShop } from './shop.js';
+import { shopState, startShop } from '../../../../examples/shop/shop.ts';
+import { Stream } from '../../../../src/services/stream/stream.ts';
+import { runShop } from './shop.ts';
 
 it("the shop's orders, charges and stock stay consistent under faults", async () => {
   expect(await runShop({ seed: 2, ms: 3000 })).toMatch(/crashes|stops|freezes|isolate|partition/);

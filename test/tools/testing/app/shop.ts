@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { App } from 'quorate/app';
 import { openTestApp, type TestHost } from 'quorate/app/testing';
 import { rpcClient, rpcServer } from 'quorate/rpc';
-import { api, shopState, startShop } from '../../../../examples/shop/shop.js';
+import { api, shopState, startShop } from '../../../../examples/shop/shop.ts';
 
 const STOCK = 1000;
 

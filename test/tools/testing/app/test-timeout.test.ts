@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { expect, it, vi } from 'vitest';
-import { onTestTimeout } from '../../../../src/tools/testing/app/test-timeout.js';
+import { onTestTimeout } from '../../../../src/tools/testing/app/test-timeout.ts';
 
 /** Calls `onTestTimeout` with a fake state of vitest's worker. */
 function watchIn(worker: object | undefined, callback: () => void): () => void {

@@ -1,13 +1,13 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { SimulatedProcess } from '../../../../src/tools/testing/app/process.js';
+import type { SimulatedProcess } from '../../../../src/tools/testing/app/process.ts';
 import {
   virtualizeImmediate,
   virtualizeRequest,
   virtualizeTimeout,
   virtualizeWork,
-} from '../../../../src/tools/testing/app/virtualize.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+} from '../../../../src/tools/testing/app/virtualize.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
 const { setTimeout: realTimeout, setInterval: realInterval, setImmediate: realImmediate } = globalThis;
 

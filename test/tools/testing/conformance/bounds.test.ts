@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { systemClock, type Transport } from '../../../../src/entries/core.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import { clockCases, journalCases, transportCases } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { memorySupports } from './memory-supports.js';
-import { failureOf } from './run-cases.js';
+import { systemClock, type Transport } from '../../../../src/entries/core.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
+import { clockCases, journalCases, transportCases } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { memorySupports } from './memory-supports.ts';
+import { failureOf } from './run-cases.ts';
 
 const never = (): Promise<never> => new Promise(() => {});
 

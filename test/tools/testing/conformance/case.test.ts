@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ClosedError, TimeoutError } from '../../../../src/entries/core.js';
-import { ConformanceError, rejects, throws } from '../../../../src/tools/testing/conformance/case.js';
+import { ClosedError, TimeoutError } from '../../../../src/entries/core.ts';
+import { ConformanceError, rejects, throws } from '../../../../src/tools/testing/conformance/case.ts';
 
 const closed = new ClosedError('the journal');
 const throwing = (error: Error) => (): never => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { systemClock, type Clock } from '../../../../src/entries/core.js';
-import { clockCases, VirtualClock, type ClockSetup } from '../../../../src/entries/testing.js';
-import { failureOf, runCases } from './run-cases.js';
+import { systemClock, type Clock } from '../../../../src/entries/core.ts';
+import { clockCases, VirtualClock, type ClockSetup } from '../../../../src/entries/testing.ts';
+import { failureOf, runCases } from './run-cases.ts';
 
 const virtual: ClockSetup = {
   clock: () => new VirtualClock(),

@@ -2,9 +2,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from 'vitest';
-import { openFileJournal, type FileJournalOptions } from '../../../../src/entries/storage/file.js';
-import { journalCases, type JournalPlace } from '../../../../src/entries/testing.js';
-import { runCases } from './run-cases.js';
+import { openFileJournal, type FileJournalOptions } from '../../../../src/entries/storage/file.ts';
+import { journalCases, type JournalPlace } from '../../../../src/entries/testing.ts';
+import { runCases } from './run-cases.ts';
 
 const OWNER = { cluster: 'cluster', node: 'node' };
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
-import { jobEngineCases, type ConformanceCase } from '../../../../src/entries/testing.js';
-import type { JobEngine } from '../../../../src/services/jobs/engine.js';
-import { failureOf } from './run-cases.js';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
+import { jobEngineCases, type ConformanceCase } from '../../../../src/entries/testing.ts';
+import type { JobEngine } from '../../../../src/services/jobs/engine.ts';
+import { failureOf } from './run-cases.ts';
 
 const NAME = 'holds maxJobs against adds at the same time, if it promises so';
 

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
-import { jobEngineCases } from '../../../../src/entries/testing.js';
-import type { JobEngine } from '../../../../src/services/jobs/engine.js';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
+import { jobEngineCases } from '../../../../src/entries/testing.ts';
+import type { JobEngine } from '../../../../src/services/jobs/engine.ts';
 
 it.each([
   [true, {}, 'rejected'],

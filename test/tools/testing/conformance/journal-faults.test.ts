@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { CheckpointOptions, Journal, JournalRecord, ReplayItem } from '../../../../src/entries/core.js';
-import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
-import { journalCases, type JournalPlace } from '../../../../src/entries/testing.js';
+import type { CheckpointOptions, Journal, JournalRecord, ReplayItem } from '../../../../src/entries/core.ts';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.ts';
+import { journalCases, type JournalPlace } from '../../../../src/entries/testing.ts';
 
 const ALL = { persistent: true, exclusive: true, crashes: true };
 

@@ -1,12 +1,12 @@
 import { describe } from 'vitest';
-import { seededRandom } from '../../../../src/entries/core.js';
-import { EncryptedJournal } from '../../../../src/entries/storage/encrypted.js';
-import { openFileJournal, type FileJournal } from '../../../../src/entries/storage/file.js';
-import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
-import { journalCases, type JournalPlace } from '../../../../src/entries/testing.js';
-import { FIRST_SEED, isThorough, seedsFor } from '../../../support/budget.js';
-import { ForgetfulFileLayer } from '../../../io/storage/forgetful-file-layer.js';
-import { runCases } from './run-cases.js';
+import { seededRandom } from '../../../../src/entries/core.ts';
+import { EncryptedJournal } from '../../../../src/entries/storage/encrypted.ts';
+import { openFileJournal, type FileJournal } from '../../../../src/entries/storage/file.ts';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.ts';
+import { journalCases, type JournalPlace } from '../../../../src/entries/testing.ts';
+import { FIRST_SEED, isThorough, seedsFor } from '../../../support/budget.ts';
+import { ForgetfulFileLayer } from '../../../io/storage/forgetful-file-layer.ts';
+import { runCases } from './run-cases.ts';
 
 const OWNER = { cluster: 'cluster', node: 'node' };
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { NOTHING, type Effects, type Input, type Machine } from '../../../../src/entries/core.js';
-import { machineCases, type MachineSetup } from '../../../../src/entries/testing.js';
-import { failureOf, runCases } from './run-cases.js';
+import { NOTHING, type Effects, type Input, type Machine } from '../../../../src/entries/core.ts';
+import { machineCases, type MachineSetup } from '../../../../src/entries/testing.ts';
+import { failureOf, runCases } from './run-cases.ts';
 
 /** The toy machine sends its running sum to a peer at least every 50 ms. */
 interface Message {

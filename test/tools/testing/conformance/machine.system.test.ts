@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { RaftState } from '../../../../src/entries/raft.js';
-import { machineCases } from '../../../../src/entries/testing.js';
-import { budget } from '../../../support/budget.js';
-import { raftSetup } from './raft-setup.js';
-import { runCases } from './run-cases.js';
+import type { RaftState } from '../../../../src/entries/raft.ts';
+import { machineCases } from '../../../../src/entries/testing.ts';
+import { budget } from '../../../support/budget.ts';
+import { raftSetup } from './raft-setup.ts';
+import { runCases } from './run-cases.ts';
 
 const seen = { leader: 0, candidate: 0, reads: 0, receiving: 0 };
 

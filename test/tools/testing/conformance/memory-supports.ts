@@ -1,4 +1,4 @@
-import type { TransportSupports } from '../../../../src/entries/testing.js';
+import type { TransportSupports } from '../../../../src/entries/testing.ts';
 
 /** The capabilities of the memory transport without a codec. */
 export const memorySupports: TransportSupports = {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { createStore, type EngineSession, type StoreEngine } from '../../../../src/entries/coordination.js';
-import { systemClock, type Clock } from '../../../../src/entries/core.js';
-import { productionCases, type DisruptedPlace } from '../../../../src/entries/testing.js';
-import { MemoryEngine } from '../../../../src/services/coordination/memory-engine.js';
-import { clientOf } from '../../../services/coordination/owners.js';
-import { failureOf } from './run-cases.js';
+import { createStore, type EngineSession, type StoreEngine } from '../../../../src/entries/coordination.ts';
+import { systemClock, type Clock } from '../../../../src/entries/core.ts';
+import { productionCases, type DisruptedPlace } from '../../../../src/entries/testing.ts';
+import { MemoryEngine } from '../../../../src/services/coordination/memory-engine.ts';
+import { clientOf } from '../../../services/coordination/owners.ts';
+import { failureOf } from './run-cases.ts';
 
 const quiet = { onError: () => {} };
 

@@ -8,10 +8,10 @@ import {
   type RaftOutput,
   type RaftRecord,
   type RaftState,
-} from '../../../../src/entries/raft.js';
-import type { MachineSetup } from '../../../../src/entries/testing.js';
-import { SMALL_LIMITS, RandomInputs, raftElectionMessages } from '../../../replication/raft/random-inputs.js';
-import { configurationOf, entry } from '../../../replication/raft/script.js';
+} from '../../../../src/entries/raft.ts';
+import type { MachineSetup } from '../../../../src/entries/testing.ts';
+import { SMALL_LIMITS, RandomInputs, raftElectionMessages } from '../../../replication/raft/random-inputs.ts';
+import { configurationOf, entry } from '../../../replication/raft/script.ts';
 
 /** A server whose journal holds a configuration and some entries. */
 function recoveredState(seed: number): RaftState {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { ConformanceCase } from '../../../../src/entries/testing.js';
-import { budget } from '../../../support/budget.js';
+import type { ConformanceCase } from '../../../../src/entries/testing.ts';
+import { budget } from '../../../support/budget.ts';
 
 /**
  * Registers conformance cases as tests.

@@ -1,8 +1,8 @@
 import { describe } from 'vitest';
-import { transportCases, type TransportSupports } from '../../../../src/entries/testing.js';
-import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
-import { memorySupports } from './memory-supports.js';
-import { runCases } from './run-cases.js';
+import { transportCases, type TransportSupports } from '../../../../src/entries/testing.ts';
+import { openTcpTransport } from '../../../../src/entries/transport/tcp.ts';
+import { memorySupports } from './memory-supports.ts';
+import { runCases } from './run-cases.ts';
 
 const encodingSupports: TransportSupports = { ...memorySupports, copies: true, checksValues: true };
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import type { Channel, ChannelListener, ChannelSupport, Transport } from '../../../../src/entries/core.js';
-import { transportCases } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { memorySupports } from './memory-supports.js';
-import { failureOf } from './run-cases.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import type { Channel, ChannelListener, ChannelSupport, Transport } from '../../../../src/entries/core.ts';
+import { transportCases } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { memorySupports } from './memory-supports.ts';
+import { failureOf } from './run-cases.ts';
 
 type Wrap = (transport: Transport, network: MemoryNetwork) => Partial<Transport>;
 type WrapChannel = (channel: Channel) => Partial<Channel>;

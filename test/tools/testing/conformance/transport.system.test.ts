@@ -1,10 +1,10 @@
 import { describe, it } from 'vitest';
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import { transportCases, VirtualClock, type TransportSupports } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { budget } from '../../../support/budget.js';
-import { memorySupports } from './memory-supports.js';
-import { runCases } from './run-cases.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import { transportCases, VirtualClock, type TransportSupports } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { budget } from '../../../support/budget.ts';
+import { memorySupports } from './memory-supports.ts';
+import { runCases } from './run-cases.ts';
 
 const encodingSupports: TransportSupports = { ...memorySupports, copies: true, checksValues: true };
 

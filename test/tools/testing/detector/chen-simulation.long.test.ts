@@ -8,7 +8,7 @@ import {
   REFERENCE_HEARTBEATS,
   rows,
   type Method,
-} from '../../../../bench/detector/chen-simulation.js';
+} from '../../../../bench/detector/chen-simulation.ts';
 
 /*
  * Bounds with 100 times fewer false positives use the longer trace, to get at least 400 of them. Three standard errors

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FixedTimeout, type FailureDetector } from 'quorate/detector';
 import { measureDetector, type HeartbeatTrace } from 'quorate/testing';
-import { budget } from '../../../support/budget.js';
-import { detectors } from '../../../traffic/detector/all-detectors.js';
-import { pollDetector } from './poller.js';
+import { budget } from '../../../support/budget.ts';
+import { detectors } from '../../../traffic/detector/all-detectors.ts';
+import { pollDetector } from './poller.ts';
 
 const INTERVAL = 100;
 const WARM_UP = 8;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { measureDetector } from '../../../../src/tools/testing/detector/measure.js';
+import { measureDetector } from '../../../../src/tools/testing/detector/measure.ts';
 
 /** Measures a timeout of 13 ms with a heartbeat every 10 ms. */
 function measured(arrivals: readonly number[], warmUpHeartbeats: number) {

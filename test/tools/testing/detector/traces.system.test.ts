@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { exponentialTrace, wideAreaTrace, type HeartbeatTrace } from 'quorate/testing';
-import { budget, isThorough } from '../../../support/budget.js';
+import { budget, isThorough } from '../../../support/budget.ts';
 
 /** Computes the loss and delay statistics of a trace. */
 function summary({ sentAt, arrivedAt }: HeartbeatTrace) {

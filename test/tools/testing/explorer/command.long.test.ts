@@ -1,9 +1,9 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { parseExploreArgs } from '../../../support/commands/explore-call.js';
-import { models } from '../../../stress/models/index.js';
-import { bundledForTests } from '../../../e2e/process/bundle.js';
+import { parseExploreArgs } from '../../../support/commands/explore-call.ts';
+import { models } from '../../../stress/models/index.ts';
+import { bundledForTests } from '../../../e2e/process/bundle.ts';
 
 const program = bundledForTests(['test/support/commands/explore.ts', 'test/support/commands/explore-worker.ts']);
 

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { explore, type ExploreResult, type Model } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { atomicCommitment } from '../../../stress/models/atomic-commitment.js';
-import { backupManager } from '../../../stress/models/backup-manager.js';
-import { paxosCommit } from '../../../stress/models/paxos-commit.js';
-import { paxos } from '../../../stress/models/paxos.js';
-import { transactionCommit } from '../../../stress/models/transaction-commit.js';
-import { twoPhaseCommit } from '../../../stress/models/two-phase-commit.js';
-import { naiveExplore } from './naive.js';
+import { explore, type ExploreResult, type Model } from '../../../../src/entries/testing.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { atomicCommitment } from '../../../stress/models/atomic-commitment.ts';
+import { backupManager } from '../../../stress/models/backup-manager.ts';
+import { paxosCommit } from '../../../stress/models/paxos-commit.ts';
+import { paxos } from '../../../stress/models/paxos.ts';
+import { transactionCommit } from '../../../stress/models/transaction-commit.ts';
+import { twoPhaseCommit } from '../../../stress/models/two-phase-commit.ts';
+import { naiveExplore } from './naive.ts';
 
 type Counts = readonly [distinct: number, generated: number, depth: number];
 

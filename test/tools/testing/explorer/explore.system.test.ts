@@ -9,11 +9,11 @@ import {
   type ExploreProgress,
   type Model,
   type Property,
-} from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { paxos } from '../../../stress/models/paxos.js';
-import { twoPhaseCommit } from '../../../stress/models/two-phase-commit.js';
-import { canonical, naiveExplore } from './naive.js';
+} from '../../../../src/entries/testing.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { paxos } from '../../../stress/models/paxos.ts';
+import { twoPhaseCommit } from '../../../stress/models/two-phase-commit.ts';
+import { canonical, naiveExplore } from './naive.ts';
 
 /** A model that is a graph: state `n` leads to each of `edges[n]`. */
 function graph(edges: readonly (readonly number[])[], properties: readonly Property<number>[] = []): Model<number> {

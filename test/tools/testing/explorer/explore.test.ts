@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { explore } from '../../../../src/tools/testing/explorer/explore.js';
-import { formatPath } from '../../../../src/tools/testing/explorer/format-path.js';
-import { always, eventually, type Model } from '../../../../src/tools/testing/explorer/model.js';
+import { explore } from '../../../../src/tools/testing/explorer/explore.ts';
+import { formatPath } from '../../../../src/tools/testing/explorer/format-path.ts';
+import { always, eventually, type Model } from '../../../../src/tools/testing/explorer/model.ts';
 
 /** A model from the successors of each state. */
 function graph(edges: readonly (readonly number[])[], initial = [0]): Model<number> {

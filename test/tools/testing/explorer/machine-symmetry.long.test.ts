@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeId } from '../../../../src/entries/core.js';
-import { exploreMachines, formatPath, type MachineSymmetry } from '../../../../src/entries/testing.js';
-import { createRename } from '../../../../src/tools/testing/explorer/machine-symmetry.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { raft, serversSymmetry, type RaftModel } from '../../../stress/models/raft.js';
-import { clientsSymmetry, singleCopyRegister } from '../../../stress/models/register.js';
-import { naiveMachines, normalizeMessages, successors, type NaiveSystemState } from './naive-machines.js';
-import { sortHeldEvents, type HeldEvent, type NaiveModel } from './naive-node.js';
-import { canonical } from './naive.js';
-import * as raftModule from '../../../../src/entries/raft.js';
+import type { NodeId } from '../../../../src/entries/core.ts';
+import { exploreMachines, formatPath, type MachineSymmetry } from '../../../../src/entries/testing.ts';
+import { createRename } from '../../../../src/tools/testing/explorer/machine-symmetry.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { raft, serversSymmetry, type RaftModel } from '../../../stress/models/raft.ts';
+import { clientsSymmetry, singleCopyRegister } from '../../../stress/models/register.ts';
+import { naiveMachines, normalizeMessages, successors, type NaiveSystemState } from './naive-machines.ts';
+import { sortHeldEvents, type HeldEvent, type NaiveModel } from './naive-node.ts';
+import { canonical } from './naive.ts';
+import * as raftModule from '../../../../src/entries/raft.ts';
 
 type Symmetry = MachineSymmetry<unknown, unknown, unknown, unknown, unknown>;
 

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { NOTHING, type Machine, type NodeId } from '../../../../src/entries/core.js';
+import { NOTHING, type Machine, type NodeId } from '../../../../src/entries/core.ts';
 import {
   eventually,
   exploreMachines,
   type MachineModel,
   type MachinesState,
   type Rename,
-} from '../../../../src/entries/testing.js';
-import { createRename } from '../../../../src/tools/testing/explorer/machine-symmetry.js';
+} from '../../../../src/entries/testing.ts';
+import { createRename } from '../../../../src/tools/testing/explorer/machine-symmetry.ts';
 
 /** The state of a node that passes a token around until some node keeps it. */
 interface Token {

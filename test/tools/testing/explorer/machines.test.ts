@@ -7,7 +7,7 @@ import {
   type Input,
   type Machine,
   type RandomState,
-} from '../../../../src/entries/core.js';
+} from '../../../../src/entries/core.ts';
 import {
   always,
   exploreMachines,
@@ -16,14 +16,14 @@ import {
   type ExploreOptions,
   type MachineModel,
   type MachinesState,
-} from '../../../../src/entries/testing.js';
-import { drawsTaken, scriptedRandom } from '../../../../src/tools/testing/explorer/scripted-random.js';
-import { isThorough } from '../../../support/budget.js';
-import { ActorMachine, type Actor, type ActorState } from '../../../stress/models/actor.js';
-import { paxosMachines } from '../../../stress/models/paxos-machines.js';
-import { paxosRegister } from '../../../stress/models/paxos-register.js';
-import { pingPong } from '../../../stress/models/ping-pong.js';
-import { singleCopyRegister } from '../../../stress/models/register.js';
+} from '../../../../src/entries/testing.ts';
+import { drawsTaken, scriptedRandom } from '../../../../src/tools/testing/explorer/scripted-random.ts';
+import { isThorough } from '../../../support/budget.ts';
+import { ActorMachine, type Actor, type ActorState } from '../../../stress/models/actor.ts';
+import { paxosMachines } from '../../../stress/models/paxos-machines.ts';
+import { paxosRegister } from '../../../stress/models/paxos-register.ts';
+import { pingPong } from '../../../stress/models/ping-pong.ts';
+import { singleCopyRegister } from '../../../stress/models/register.ts';
 
 const orders: readonly ExploreOptions[] = [{ order: 'breadth-first' }, { order: 'depth-first' }];
 

@@ -1,15 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { always, exploreMachines, type MachineModel, type Property } from '../../../../src/entries/testing.js';
-import { budget } from '../../../support/budget.js';
-import { paxosRegister } from '../../../stress/models/paxos-register.js';
-import { pingPong } from '../../../stress/models/ping-pong.js';
-import { raft } from '../../../stress/models/raft.js';
-import { singleCopyRegister } from '../../../stress/models/register.js';
-import { naiveMachines, normalizeMessages, type NaiveMachines, type NaiveSystemState } from './naive-machines.js';
-import { sortHeldEvents, type HeldEvent, type NaiveModel } from './naive-node.js';
-import { canonical } from './naive.js';
-import { tableModel, tableOptions, tables } from './table-machine.js';
+import { always, exploreMachines, type MachineModel, type Property } from '../../../../src/entries/testing.ts';
+import { budget } from '../../../support/budget.ts';
+import { paxosRegister } from '../../../stress/models/paxos-register.ts';
+import { pingPong } from '../../../stress/models/ping-pong.ts';
+import { raft } from '../../../stress/models/raft.ts';
+import { singleCopyRegister } from '../../../stress/models/register.ts';
+import { naiveMachines, normalizeMessages, type NaiveMachines, type NaiveSystemState } from './naive-machines.ts';
+import { sortHeldEvents, type HeldEvent, type NaiveModel } from './naive-node.ts';
+import { canonical } from './naive.ts';
+import { tableModel, tableOptions, tables } from './table-machine.ts';
 
 /** Serializes a state, sorting its unordered collections as the naive explorer does. */
 function textOf(model: NaiveModel, state: NaiveSystemState): string {

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../../../src/entries/core.js';
-import type { Envelope, MachinesState } from '../../../../src/entries/testing.js';
-import { runNode, type Action, type NaiveModel, type Node, type Outcome, type State } from './naive-node.js';
-import { canonical } from './naive.js';
+import type { NodeId } from '../../../../src/entries/core.ts';
+import type { Envelope, MachinesState } from '../../../../src/entries/testing.ts';
+import { runNode, type Action, type NaiveModel, type Node, type Outcome, type State } from './naive-node.ts';
+import { canonical } from './naive.ts';
 
 // A deliberately simple reference for `exploreMachines`. States are cloned and keyed by their canonical strings.
 // Nothing is shared, interned or cached.

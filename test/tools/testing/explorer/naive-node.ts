@@ -1,7 +1,7 @@
-import { NOTHING, type Input, type NodeId } from '../../../../src/entries/core.js';
-import type { Envelope, ExploredNode, MachineModel } from '../../../../src/entries/testing.js';
-import { drawsTaken, scriptedRandom } from '../../../../src/tools/testing/explorer/scripted-random.js';
-import { canonical } from './naive.js';
+import { NOTHING, type Input, type NodeId } from '../../../../src/entries/core.ts';
+import type { Envelope, ExploredNode, MachineModel } from '../../../../src/entries/testing.ts';
+import { drawsTaken, scriptedRandom } from '../../../../src/tools/testing/explorer/scripted-random.ts';
+import { canonical } from './naive.ts';
 
 /** The fields of a machine's state that the explorer understands. */
 export type State = { timers?: Record<string, number>; random?: ReturnType<typeof scriptedRandom> } | null;

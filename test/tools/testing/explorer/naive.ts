@@ -1,4 +1,4 @@
-import type { Model } from '../../../../src/entries/testing.js';
+import type { Model } from '../../../../src/entries/testing.ts';
 
 /** The result of {@link naiveExplore}. */
 export interface NaiveCounts {

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { ExploreResult } from '../../../../src/entries/testing.js';
+import type { ExploreResult } from '../../../../src/entries/testing.ts';
 
 /** Fails unless the search saw all states, and each property holds. */
 export function expectAllToHold({ complete, properties }: ExploreResult<unknown>): void {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../../src/entries/core.js';
+import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../../src/entries/core.ts';
 import {
   always,
   exploreMachines,
   sometimes,
   type MachineModel,
   type MachinesState,
-} from '../../../../src/entries/testing.js';
+} from '../../../../src/entries/testing.ts';
 
 /** The state of a lock server or of one of its clients. */
 interface Lock {

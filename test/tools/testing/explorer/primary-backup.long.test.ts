@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import * as primaryBackupModule from '../../../../src/entries/primary-backup.js';
-import { exploreMachines } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import type { ExploredPrimaryBackup } from '../../../stress/models/primary-backup-host.js';
-import { primaryBackup, type PrimaryBackupModelOptions as Options } from '../../../stress/models/primary-backup.js';
-import { plant, removeMutant, type Mutant } from '../../../support/mutants.js';
+import * as primaryBackupModule from '../../../../src/entries/primary-backup.ts';
+import { exploreMachines } from '../../../../src/entries/testing.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import type { ExploredPrimaryBackup } from '../../../stress/models/primary-backup-host.ts';
+import { primaryBackup, type PrimaryBackupModelOptions as Options } from '../../../stress/models/primary-backup.ts';
+import { plant, removeMutant, type Mutant } from '../../../support/mutants.ts';
 
 const failover: Options = {
   members: 2,

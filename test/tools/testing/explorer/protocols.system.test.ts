@@ -1,11 +1,11 @@
 import { describe, it } from 'vitest';
-import { exploreMachines, sometimes } from '../../../../src/entries/testing.js';
-import { multiPaxos } from '../../../stress/models/multi-paxos.js';
-import { primaryBackup } from '../../../stress/models/primary-backup.js';
-import { raft, serversSymmetry } from '../../../stress/models/raft.js';
-import { zab, zabSymmetry } from '../../../stress/models/zab/broadcast.js';
-import { differentHistories, zabElection } from '../../../stress/models/zab/election.js';
-import { expectAllToHold } from './outcomes.js';
+import { exploreMachines, sometimes } from '../../../../src/entries/testing.ts';
+import { multiPaxos } from '../../../stress/models/multi-paxos.ts';
+import { primaryBackup } from '../../../stress/models/primary-backup.ts';
+import { raft, serversSymmetry } from '../../../stress/models/raft.ts';
+import { zab, zabSymmetry } from '../../../stress/models/zab/broadcast.ts';
+import { differentHistories, zabElection } from '../../../stress/models/zab/election.ts';
+import { expectAllToHold } from './outcomes.ts';
 
 const network = { maxInFlight: 2, lossy: true };
 const isRecovering = ({ peers }: { peers: { window?: { isRecovering: boolean } }[] }): boolean =>

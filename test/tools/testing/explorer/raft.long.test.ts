@@ -1,8 +1,8 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import * as raftModule from '../../../../src/entries/raft.js';
-import { exploreMachines, formatPath } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { raftRemovals } from '../../../stress/models/index.js';
+import * as raftModule from '../../../../src/entries/raft.ts';
+import { exploreMachines, formatPath } from '../../../../src/entries/testing.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { raftRemovals } from '../../../stress/models/index.ts';
 import {
   adding,
   changing,
@@ -12,8 +12,8 @@ import {
   serversSymmetry,
   type ExploredRaft,
   type RaftModelOptions,
-} from '../../../stress/models/raft.js';
-import { plant, removeMutant, type Mutant } from '../../../support/mutants.js';
+} from '../../../stress/models/raft.ts';
+import { plant, removeMutant, type Mutant } from '../../../support/mutants.ts';
 
 function outcomes(options: RaftModelOptions): readonly string[] {
   return exploreMachines(raft(options)).properties.map(({ outcome }) => outcome);

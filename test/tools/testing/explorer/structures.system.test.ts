@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compareValues } from '../../../../src/tools/testing/explorer/compare.js';
-import { FingerprintSet } from '../../../../src/tools/testing/explorer/fingerprint-set.js';
-import { Interner } from '../../../../src/tools/testing/explorer/interner.js';
-import { TupleTable } from '../../../../src/tools/testing/explorer/tuple-table.js';
-import { budget } from '../../../support/budget.js';
-import { canonical } from './naive.js';
+import { compareValues } from '../../../../src/tools/testing/explorer/compare.ts';
+import { FingerprintSet } from '../../../../src/tools/testing/explorer/fingerprint-set.ts';
+import { Interner } from '../../../../src/tools/testing/explorer/interner.ts';
+import { TupleTable } from '../../../../src/tools/testing/explorer/tuple-table.ts';
+import { budget } from '../../../support/budget.ts';
+import { canonical } from './naive.ts';
 
 const words = fc.array(fc.oneof(fc.nat(3), fc.nat(0xffff_ffff)), { maxLength: 6 });
 

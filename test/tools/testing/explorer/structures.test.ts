@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { compareValues } from '../../../../src/tools/testing/explorer/compare.js';
-import { Interner } from '../../../../src/tools/testing/explorer/interner.js';
-import { Networks } from '../../../../src/tools/testing/explorer/network.js';
-import { clonePlain } from '../../../../src/tools/testing/explorer/plain.js';
+import { compareValues } from '../../../../src/tools/testing/explorer/compare.ts';
+import { Interner } from '../../../../src/tools/testing/explorer/interner.ts';
+import { Networks } from '../../../../src/tools/testing/explorer/network.ts';
+import { clonePlain } from '../../../../src/tools/testing/explorer/plain.ts';
 
 const ASCENDING = [
   [2, 10, NaN, '2', 'a', false, true, 2n, 3n, undefined, null],

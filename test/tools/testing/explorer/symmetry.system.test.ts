@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { always, explore, sometimes, type Model, type Symmetry } from '../../../../src/entries/testing.js';
-import { representative } from '../../../../src/tools/testing/explorer/symmetry.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { acceptorsSymmetry, paxos, type PaxosState } from '../../../stress/models/paxos.js';
-import { managersSymmetry, twoPhaseCommit, type TwoPhaseState } from '../../../stress/models/two-phase-commit.js';
-import { canonical, naiveExplore } from './naive.js';
+import { always, explore, sometimes, type Model, type Symmetry } from '../../../../src/entries/testing.ts';
+import { representative } from '../../../../src/tools/testing/explorer/symmetry.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { acceptorsSymmetry, paxos, type PaxosState } from '../../../stress/models/paxos.ts';
+import { managersSymmetry, twoPhaseCommit, type TwoPhaseState } from '../../../stress/models/two-phase-commit.ts';
+import { canonical, naiveExplore } from './naive.ts';
 
 function permutations(size: number): readonly (readonly number[])[] {
   if (size === 0) return [[]];

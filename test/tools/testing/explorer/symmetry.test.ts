@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { eventually, explore, type Model } from '../../../../src/entries/testing.js';
+import { eventually, explore, type Model } from '../../../../src/entries/testing.ts';
 
 /** Interchangeable counters, each of which counts to 2. */
 function counters(size: number, key: (count: number) => number): Model<number[]> {

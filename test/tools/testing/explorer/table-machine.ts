@@ -7,8 +7,8 @@ import {
   type Input,
   type Machine,
   type RandomState,
-} from '../../../../src/entries/core.js';
-import type { NaiveModel } from './naive-node.js';
+} from '../../../../src/entries/core.ts';
+import type { NaiveModel } from './naive-node.ts';
 
 /** A {@link TableMachine}'s response to one input. It covers every kind of effect on a small scale. */
 interface Reaction {

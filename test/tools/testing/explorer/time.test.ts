@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { eventually, explore, type ExploreOptions, type Model } from '../../../../src/entries/testing.js';
+import { eventually, explore, type ExploreOptions, type Model } from '../../../../src/entries/testing.ts';
 
 /** A fake clock that the model advances to simulate work. */
 class WorkClock {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { exploreMachines, formatPath } from '../../../../src/entries/testing.js';
-import { isThorough } from '../../../support/budget.js';
-import { zab, zabSymmetry, type ZabModel, type ZabModelOptions } from '../../../stress/models/zab/broadcast.js';
-import { broadcastBugs, electionBugs } from '../../../stress/models/zab/bugs.js';
-import { differentHistories, zabElection, type ElectionModelOptions } from '../../../stress/models/zab/election.js';
-import { invariants, type Sequence } from '../../../stress/models/zab/invariants.js';
-import { expectAllToHold } from './outcomes.js';
+import { exploreMachines, formatPath } from '../../../../src/entries/testing.ts';
+import { isThorough } from '../../../support/budget.ts';
+import { zab, zabSymmetry, type ZabModel, type ZabModelOptions } from '../../../stress/models/zab/broadcast.ts';
+import { broadcastBugs, electionBugs } from '../../../stress/models/zab/bugs.ts';
+import { differentHistories, zabElection, type ElectionModelOptions } from '../../../stress/models/zab/election.ts';
+import { invariants, type Sequence } from '../../../stress/models/zab/invariants.ts';
+import { expectAllToHold } from './outcomes.ts';
 
 const twoInFlight = { maxInFlight: 2, lossy: true };
 const threeInFlight = { maxInFlight: 3, lossy: true };

@@ -1,4 +1,4 @@
-import { casRegister, keyValue, lock, queue, type HistoryWorkload } from '../../../../bench/subjects.js';
+import { casRegister, keyValue, lock, queue, type HistoryWorkload } from '../../../../bench/subjects.ts';
 import {
   casRegisterModel,
   keyValueModel,
@@ -8,8 +8,8 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
   type SequentialModel,
-} from '../../../../src/entries/testing.js';
-import { isSame } from '../../../../src/tools/testing/linearizability/canonical.js';
+} from '../../../../src/entries/testing.ts';
+import { isSame } from '../../../../src/tools/testing/linearizability/canonical.ts';
 
 /** Strips a model's optimization hints, such as partitions and read-only operations, to force a plain search. */
 export function withoutHints<State, Input, Output>(

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { simulateHistory } from '../../../../bench/histories.js';
-import { casRegister, keyValue, lock, queue, type HistoryWorkload } from '../../../../bench/subjects.js';
+import { simulateHistory } from '../../../../bench/histories.ts';
+import { casRegister, keyValue, lock, queue, type HistoryWorkload } from '../../../../bench/subjects.ts';
 import {
   casRegisterModel,
   checkLinearizability,
@@ -10,9 +10,9 @@ import {
   queueModel,
   type History,
   type SequentialModel,
-} from '../../../../src/entries/testing.js';
-import { budget } from '../../../support/budget.js';
-import { withoutHints, kinds, corrupted } from './check-setup.js';
+} from '../../../../src/entries/testing.ts';
+import { budget } from '../../../support/budget.ts';
+import { withoutHints, kinds, corrupted } from './check-setup.ts';
 
 const longer = fc.record({
   seed: fc.nat(),

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { simulateHistory } from '../../../../bench/histories.js';
+import { simulateHistory } from '../../../../bench/histories.ts';
 import {
   checkLinearizability,
   keyValueModel,
@@ -9,11 +9,11 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
   type RegisterInput,
-} from '../../../../src/entries/testing.js';
-import { budget } from '../../../support/budget.js';
-import { checkNaively, isValidOrder } from './naive.js';
-import { failed, ok, unknown } from './operations.js';
-import { withoutHints, kinds, corrupted } from './check-setup.js';
+} from '../../../../src/entries/testing.ts';
+import { budget } from '../../../support/budget.ts';
+import { checkNaively, isValidOrder } from './naive.ts';
+import { failed, ok, unknown } from './operations.ts';
+import { withoutHints, kinds, corrupted } from './check-setup.ts';
 
 const size = fc.record({
   seed: fc.nat(),

@@ -19,8 +19,8 @@ import {
   type QueueOutput,
   type RegisterInput,
   type SequentialModel,
-} from '../../../../src/entries/testing.js';
-import { ok, unknown } from './operations.js';
+} from '../../../../src/entries/testing.ts';
+import { ok, unknown } from './operations.ts';
 
 /** Builds a history of non-overlapping operations. */
 function sequential<Input, Output>(...steps: readonly (readonly [Input, Output])[]): HistoryOperation<Input, Output>[] {

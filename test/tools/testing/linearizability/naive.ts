@@ -1,4 +1,4 @@
-import type { History, HistoryOperation, SequentialModel } from '../../../../src/entries/testing.js';
+import type { History, HistoryOperation, SequentialModel } from '../../../../src/entries/testing.ts';
 
 /** The result of the brute-force check. */
 export interface NaiveResult {

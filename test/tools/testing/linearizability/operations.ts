@@ -1,4 +1,4 @@
-import type { HistoryOperation } from '../../../../src/entries/testing.js';
+import type { HistoryOperation } from '../../../../src/entries/testing.ts';
 
 /** An operation that returned. */
 export function ok<Input, Output>(

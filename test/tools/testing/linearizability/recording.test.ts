@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { OverloadedError, TimeoutError } from '../../../../src/entries/core.js';
+import { OverloadedError, TimeoutError } from '../../../../src/entries/core.ts';
 import {
   checkLinearizability,
   HistoryRecorder,
@@ -7,7 +7,7 @@ import {
   parseKeyValueHistory,
   VirtualClock,
   type RegisterInput,
-} from '../../../../src/entries/testing.js';
+} from '../../../../src/entries/testing.ts';
 
 describe('HistoryRecorder', () => {
   it('numbers events in sequence, and marks calls that never returned as unknown', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { simulateHistory } from '../../../../bench/histories.js';
-import { casRegister } from '../../../../bench/subjects.js';
+import { simulateHistory } from '../../../../bench/histories.ts';
+import { casRegister } from '../../../../bench/subjects.ts';
 import {
   casRegisterModel,
   checkLinearizability,
@@ -12,8 +12,8 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
   type RegisterInput,
-} from '../../../../src/entries/testing.js';
-import { failed, ok, unknown } from './operations.js';
+} from '../../../../src/entries/testing.ts';
+import { failed, ok, unknown } from './operations.ts';
 
 const write = (value: unknown): RegisterInput => ({ op: 'write', value });
 const read: RegisterInput = { op: 'read' };

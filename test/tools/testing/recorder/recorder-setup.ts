@@ -1,15 +1,15 @@
-import type { Journal, NodeId, Transport } from '../../../../src/entries/core.js';
-import { RaftNode, type RaftNodeOptions } from '../../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import type { Journal, NodeId, Transport } from '../../../../src/entries/core.ts';
+import { RaftNode, type RaftNodeOptions } from '../../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
 import {
   RecordingTransport,
   replayRecording,
   VirtualClock,
   type Recording,
   type ReplayResult,
-} from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import type { ZabNode } from '../../../../src/entries/zab.js';
+} from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import type { ZabNode } from '../../../../src/entries/zab.ts';
 
 const members: Record<NodeId, null> = { a: null, b: null, c: null };
 

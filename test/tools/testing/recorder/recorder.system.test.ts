@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Journal, NodeId, Transport } from '../../../../src/entries/core.js';
-import type { RaftNodeOptions } from '../../../../src/entries/raft.js';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import type { Journal, NodeId, Transport } from '../../../../src/entries/core.ts';
+import type { RaftNodeOptions } from '../../../../src/entries/raft.ts';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
 import {
   RecordingTransport,
   replayRecording,
@@ -10,12 +10,12 @@ import {
   zabReplayRules,
   type Recording,
   type ReplayResult,
-} from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { ZabNode } from '../../../../src/entries/zab.js';
-import { memorySupports } from '../conformance/memory-supports.js';
-import { runCases } from '../conformance/run-cases.js';
-import { openNode, recordedRun, replayOnFreshNode } from './recorder-setup.js';
+} from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../../src/entries/zab.ts';
+import { memorySupports } from '../conformance/memory-supports.ts';
+import { runCases } from '../conformance/run-cases.ts';
+import { openNode, recordedRun, replayOnFreshNode } from './recorder-setup.ts';
 
 function follower(recordings: readonly Recording[]): Recording {
   return recordings.find(({ events }) => events.some((event) => event.type === 'receive' && isAppend(event.message)))!;

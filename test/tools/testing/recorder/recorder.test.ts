@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { systemClock, type NodeId } from '../../../../src/entries/core.js';
+import { systemClock, type NodeId } from '../../../../src/entries/core.ts';
 import {
   formatRecording,
   parseRecording,
@@ -11,10 +11,10 @@ import {
   type Recording,
   type ReplayOptions,
   type ReplayResult,
-} from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
-import { recordedRun, replayOnFreshNode, withoutIdentity } from './recorder-setup.js';
+} from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { openTcpTransport } from '../../../../src/entries/transport/tcp.ts';
+import { recordedRun, replayOnFreshNode, withoutIdentity } from './recorder-setup.ts';
 
 describe('a recording', () => {
   it('replays against a fresh node without a mismatch', async () => {

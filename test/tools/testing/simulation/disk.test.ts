@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SimulatedDisk } from '../../../../src/entries/testing.js';
+import { SimulatedDisk } from '../../../../src/entries/testing.ts';
 
 type Disk = SimulatedDisk<number, string>;
 

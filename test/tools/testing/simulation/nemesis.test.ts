@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { nemesis, type Fault, type NemesisWeights } from '../../../../src/entries/testing.js';
-import { seedsFor } from '../../../support/budget.js';
+import { nemesis, type Fault, type NemesisWeights } from '../../../../src/entries/testing.ts';
+import { seedsFor } from '../../../support/budget.ts';
 
 const nodes = ['a', 'b', 'c', 'd', 'e'];
 

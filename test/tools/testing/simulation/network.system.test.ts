@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Probes } from './probe.js';
+import { Probes } from './probe.ts';
 
 const texts = Array.from({ length: 1000 }, (_, i) => `${i}`);
 

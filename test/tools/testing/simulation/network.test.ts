@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SimulatedNetwork } from '../../../../src/tools/testing/simulation/network.js';
+import { SimulatedNetwork } from '../../../../src/tools/testing/simulation/network.ts';
 
 const LINK = [['a', 'b']] as const;
 

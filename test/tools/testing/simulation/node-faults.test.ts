@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Probes } from './probe.js';
+import { Probes } from './probe.ts';
 
 describe('a crash', () => {
   it('keeps durable writes and may lose pending writes', () => {

@@ -1,11 +1,11 @@
-import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../../src/entries/core.js';
+import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../../src/entries/core.ts';
 import {
   Simulation,
   type Conditions,
   type SimulatedHost,
   type SimulatedProtocol,
   type SimulationOptions,
-} from '../../../../src/entries/testing.js';
+} from '../../../../src/entries/testing.ts';
 
 /** The commands that a {@link Probe} accepts. */
 export type ProbeCommand =

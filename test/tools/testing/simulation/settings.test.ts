@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { InvalidOptionError } from '../../../../src/entries/core.js';
-import { nemesis, simulate, type Conditions, type NemesisWeights } from '../../../../src/entries/testing.js';
-import { Probes } from './probe.js';
+import { InvalidOptionError } from '../../../../src/entries/core.ts';
+import { nemesis, simulate, type Conditions, type NemesisWeights } from '../../../../src/entries/testing.ts';
+import { Probes } from './probe.ts';
 
 const INVALID_DURATIONS = ['5', NaN, -5, Infinity] as readonly unknown[] as readonly number[];
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { shrink } from '../../../../src/tools/testing/simulation/shrink.js';
+import { shrink } from '../../../../src/tools/testing/simulation/shrink.ts';
 
 const ITEMS = [...Array(13).keys()];
 

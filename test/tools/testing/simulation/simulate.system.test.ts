@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Highest, initialState, replay, type Command, type State } from '../../../../examples/own-protocol/highest.js';
-import type { NodeId } from '../../../../src/entries/core.js';
+import { Highest, initialState, replay, type Command, type State } from '../../../../examples/own-protocol/highest.ts';
+import type { NodeId } from '../../../../src/entries/core.ts';
 import {
   InvariantViolation,
   simulate,
@@ -9,8 +9,8 @@ import {
   type SimulatedDisk,
   type SimulateOptions,
   type SimulateResult,
-} from '../../../../src/entries/testing.js';
-import { FIRST_SEED } from '../../../support/budget.js';
+} from '../../../../src/entries/testing.ts';
+import { FIRST_SEED } from '../../../support/budget.ts';
 
 const nodes: readonly NodeId[] = ['n1', 'n2', 'n3'];
 

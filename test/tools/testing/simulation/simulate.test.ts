@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { NOTHING } from '../../../../src/entries/core.js';
+import { NOTHING } from '../../../../src/entries/core.ts';
 import {
   always,
   calmConditions,
@@ -8,8 +8,8 @@ import {
   type ClusterModel,
   type SimulateOptions,
   type TimedFault,
-} from '../../../../src/entries/testing.js';
-import { catchWarnings } from '../../../support/warnings.js';
+} from '../../../../src/entries/testing.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
 
 type Options = SimulateOptions & ClusterModel<never, bigint, never, bigint, { restored: bigint[] }>;
 

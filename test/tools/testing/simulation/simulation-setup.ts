@@ -1,5 +1,5 @@
-import { nemesis, type TraceEvent } from '../../../../src/entries/testing.js';
-import { Probes } from './probe.js';
+import { nemesis, type TraceEvent } from '../../../../src/entries/testing.ts';
+import { Probes } from './probe.ts';
 
 export const nodes = ['a', 'b', 'c'];
 export const NOISY = { loss: 0.1, duplication: 0.1, delayed: 0.1, delayMs: [1, 50], clockDrift: 0.05 } as const;

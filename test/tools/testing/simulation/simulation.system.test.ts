@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { busyRun } from './simulation-setup.js';
+import { busyRun } from './simulation-setup.ts';
 
 it('a simulation produces the same trace for the same seed, and different traces for other seeds', () => {
   const traces = [1, 1, 2, 3].map((seed) => busyRun(seed).simulation.trace);

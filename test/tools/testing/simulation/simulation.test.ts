@@ -6,9 +6,9 @@ import {
   type SentMessage,
   type TimedFault,
   type TraceEvent,
-} from '../../../../src/entries/testing.js';
-import { Probes } from './probe.js';
-import { nodes, NOISY, busyRun } from './simulation-setup.js';
+} from '../../../../src/entries/testing.ts';
+import { Probes } from './probe.ts';
+import { nodes, NOISY, busyRun } from './simulation-setup.ts';
 
 it('a simulation calls `onEvent` for every step and fault', () => {
   const events: TraceEvent[] = [];

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { openTestCluster, type Fault, type TestClusterOptions } from '../../../../src/entries/state/testing.js';
-import { seedsFor } from '../../../support/budget.js';
-import { booking, DAY_MS, nextBooking } from './programs.js';
+import { openTestCluster, type Fault, type TestClusterOptions } from '../../../../src/entries/state/testing.ts';
+import { seedsFor } from '../../../support/budget.ts';
+import { booking, DAY_MS, nextBooking } from './programs.ts';
 
 /** The tests that a test cluster passes on each protocol. */
 export function testCluster(protocol: TestClusterOptions): void {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { openTestCluster } from '../../../../src/entries/state/testing.js';
-import { testCluster } from './cluster-cases.js';
-import { booking, DAY_MS } from './programs.js';
+import { openTestCluster } from '../../../../src/entries/state/testing.ts';
+import { testCluster } from './cluster-cases.ts';
+import { booking, DAY_MS } from './programs.ts';
 
 describe('a test cluster on Raft', () => testCluster({}));
 

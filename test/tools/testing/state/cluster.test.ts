@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { openTestCluster } from '../../../../src/entries/state/testing.js';
-import { booking } from './programs.js';
+import { openTestCluster } from '../../../../src/entries/state/testing.ts';
+import { booking } from './programs.ts';
 
 it('`leader` and `catchUp` ignore members that are cut off from the majority', async () => {
   await using cluster = await openTestCluster(booking, { members: ['w', 'x', 'y', 'z'] });

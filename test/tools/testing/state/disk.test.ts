@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { SlowJournal } from '../../../../src/tools/testing/state/disk.js';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { SlowJournal } from '../../../../src/tools/testing/state/disk.ts';
 
 it('a crash loses in-flight appends and keeps completed appends', async () => {
   const [store, clock] = [new MemoryStore(), new VirtualClock()];

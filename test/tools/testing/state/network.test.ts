@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { checkDisturbances, FaultyNetwork } from '../../../../src/tools/testing/state/network.js';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { checkDisturbances, FaultyNetwork } from '../../../../src/tools/testing/state/network.ts';
 
 it('partitions and isolation cut both directions, until the network reconnects', () => {
   const network = new FaultyNetwork([...'abcd'], new VirtualClock(), () => 0);

@@ -1,6 +1,6 @@
-import { RaftNode } from '../../../../src/entries/raft.js';
-import { counter, defineState, map } from '../../../../src/entries/state.js';
-import type { TestStateOptions } from '../../../../src/entries/state/testing.js';
+import { RaftNode } from '../../../../src/entries/raft.ts';
+import { counter, defineState, map } from '../../../../src/entries/state.ts';
+import type { TestStateOptions } from '../../../../src/entries/state/testing.ts';
 
 export const DAY_MS = 86_400_000;
 

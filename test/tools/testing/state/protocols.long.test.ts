@@ -1,8 +1,8 @@
 import { describe } from 'vitest';
-import { MultiPaxosNode } from '../../../../src/entries/paxos.js';
-import type { TestClusterOptions } from '../../../../src/entries/state/testing.js';
-import { ZabNode } from '../../../../src/entries/zab.js';
-import { testCluster, testClusterLongRuns } from './cluster-cases.js';
+import { MultiPaxosNode } from '../../../../src/entries/paxos.ts';
+import type { TestClusterOptions } from '../../../../src/entries/state/testing.ts';
+import { ZabNode } from '../../../../src/entries/zab.ts';
+import { testCluster, testClusterLongRuns } from './cluster-cases.ts';
 
 describe('a test cluster on Raft', () => testClusterLongRuns({}));
 

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.js';
-import { openTestState } from '../../../../src/entries/state/testing.js';
-import { booking, DAY_MS } from './programs.js';
+import { sleep } from '../../../../src/base/waiting/index.ts';
+import { openTestState } from '../../../../src/entries/state/testing.ts';
+import { booking, DAY_MS } from './programs.ts';
 
 describe('openTestState', () => {
   it('works with fake timers', async () => {

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it, vi } from 'vitest';
-import { RaftNode } from '../../../../src/entries/raft.js';
-import { counter, defineState } from '../../../../src/entries/state.js';
-import { openTestState } from '../../../../src/entries/state/testing.js';
-import { nextTurn } from '../../../support/next-turn.js';
-import { booking, DAY_MS, nextBooking } from './programs.js';
+import { RaftNode } from '../../../../src/entries/raft.ts';
+import { counter, defineState } from '../../../../src/entries/state.ts';
+import { openTestState } from '../../../../src/entries/state/testing.ts';
+import { nextTurn } from '../../../support/next-turn.ts';
+import { booking, DAY_MS, nextBooking } from './programs.ts';
 
 describe('openTestState', () => {
   it('serves calls and propagates errors thrown by commands', async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { TimeDriver } from '../../../../src/tools/testing/state/time-driver.js';
-import { Timeline } from '../../../../src/tools/testing/state/timeline.js';
+import { TimeDriver } from '../../../../src/tools/testing/state/time-driver.ts';
+import { Timeline } from '../../../../src/tools/testing/state/timeline.ts';
 
 function setUp() {
   const timeline = new Timeline(0, 1000);

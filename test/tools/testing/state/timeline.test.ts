@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Timeline } from '../../../../src/tools/testing/state/timeline.js';
-import { DAY_MS } from './programs.js';
+import { Timeline } from '../../../../src/tools/testing/state/timeline.ts';
+import { DAY_MS } from './programs.ts';
 
 function runUntil(timeline: Timeline, limit: number): void {
   while (timeline.step(limit, true));

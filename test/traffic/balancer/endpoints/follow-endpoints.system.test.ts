@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
-import { follow, refusedError } from './follow-endpoints-fixtures.js';
+import { follow, refusedError } from './follow-endpoints-fixtures.ts';
 
 describe('endpoint list validation', () => {
   it('rejects a list of more than 65536 nodes by default', async () => {

@@ -4,9 +4,9 @@ import { EarliestDeadlineFirst, RoundRobin, StaticRoundRobin, type Balancer } fr
 import { followEndpoints, PriorityLevels, type FollowEndpointsOptions } from 'quorate/balancer/layers';
 import { HealthChecks } from 'quorate/health';
 import { ClosedError } from 'quorate/core';
-import { sourceReporter } from '../../../../src/traffic/members/follow-source.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { follow, refusedError, settle, FakeEndpointSource, type EndpointList } from './follow-endpoints-fixtures.js';
+import { sourceReporter } from '../../../../src/traffic/members/follow-source.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { follow, refusedError, settle, FakeEndpointSource, type EndpointList } from './follow-endpoints-fixtures.ts';
 
 function picks(balancer: Balancer, count: number): string {
   return Array.from({ length: count }, () => balancer.pick().node).join('');

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { clientAddress, trustedProxies } from 'quorate/balancer';
 import { canonicalIp } from 'quorate/id';
-import { budget } from '../../../support/budget.js';
+import { budget } from '../../../support/budget.ts';
 
 const trusted = trustedProxies(['10.0.0.0/8', 'fd00::/8', '127.0.0.1']);
 const PROXY = '10.0.0.1';

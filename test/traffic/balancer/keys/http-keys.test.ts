@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ConsistentHashing, cookieKey, headerKey, type HttpRequest, uriKey, urlParameter } from 'quorate/balancer';
-import { budget } from '../../../support/budget.js';
+import { budget } from '../../../support/budget.ts';
 
 const headers = {};
 

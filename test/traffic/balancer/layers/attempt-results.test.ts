@@ -3,7 +3,7 @@ import { LatencyQuantile, PeakEwma, RoundRobin, type Balancer } from 'quorate/ba
 import { ConnectionLimits, hedged, OutlierEjection, retrying, type Attempt } from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
-import { watchAttempt } from '../../../../src/traffic/balancer/layers/hang-watch.js';
+import { watchAttempt } from '../../../../src/traffic/balancer/layers/hang-watch.ts';
 
 /** Sends hedged requests at an even pace. Returns each server's first attempts, and how many requests never ended. */
 async function sendHedged(

@@ -3,8 +3,8 @@ import { replaceNodes, RoundRobin } from 'quorate/balancer';
 import { ConnectionLimits, hedged, OutlierEjection, RetryBudget, retrying } from 'quorate/balancer/layers';
 import { OverloadedError } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
-import { ABORTED, AttemptTracker, withContext } from '../../../../src/traffic/balancer/layers/attempts.js';
-import { Hedge } from '../../../../src/traffic/balancer/layers/hedge.js';
+import { ABORTED, AttemptTracker, withContext } from '../../../../src/traffic/balancer/layers/attempts.ts';
+import { Hedge } from '../../../../src/traffic/balancer/layers/hedge.ts';
 
 const failure = new Error('reset');
 const repeating = { backoffMs: 0, maxBackoffMs: 0, mayRetry: () => true };

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { Backups, HealthGate, pickExcept, type BackupsOptions } from 'quorate/balancer/layers';
 import { InvalidOptionError } from 'quorate/core';
-import { sequence } from '../active-nodes.js';
-import { groupsSuite, OneRequestPerNode } from './groups.js';
+import { sequence } from '../active-nodes.ts';
+import { groupsSuite, OneRequestPerNode } from './groups.ts';
 
 /** Creates a Backups layer in which nodes x, y and z are backups. */
 function backups(nodes: string, options: Partial<BackupsOptions> = {}): Backups {

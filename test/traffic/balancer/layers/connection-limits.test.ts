@@ -10,7 +10,7 @@ import {
   type ConnectionLimitsOptions,
 } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
-import { budget } from '../../../support/budget.js';
+import { budget } from '../../../support/budget.ts';
 
 function limitsOf(
   nodes: readonly string[],

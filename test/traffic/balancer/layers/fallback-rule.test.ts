@@ -11,7 +11,7 @@ import { Backups, ConnectionLimits, CookieSessions, HealthGate, hedged, PreferLo
 import { PriorityLevels, retrying, SessionTable, SlowStart, TwoLevels } from 'quorate/balancer/layers';
 import { allOf, HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
-import { addNodes, onlyAvailable, shares, sweep } from './groups.js';
+import { addNodes, onlyAvailable, shares, sweep } from './groups.ts';
 
 type Options = { make: () => Balancer; waitWhenFull?: boolean };
 

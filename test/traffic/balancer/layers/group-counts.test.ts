@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Group } from '../../../../src/traffic/balancer/layers/group.js';
-import { DOWN, DRAINED, EJECTED, FULL } from '../../../../src/traffic/balancer/reasons.js';
-import { RoundRobin } from '../../../../src/traffic/balancer/round-robin.js';
+import { Group } from '../../../../src/traffic/balancer/layers/group.ts';
+import { DOWN, DRAINED, EJECTED, FULL } from '../../../../src/traffic/balancer/reasons.ts';
+import { RoundRobin } from '../../../../src/traffic/balancer/round-robin.ts';
 
 function groupOf(nodes: string): Group<number, void> {
   const group = new Group<number, void>(0, new RoundRobin());

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ConsistentHashing, replaceNodes, RoundRobin, type Balancer } from 'quorate/balancer';
-import { Group } from '../../../../src/traffic/balancer/layers/group.js';
+import { Group } from '../../../../src/traffic/balancer/layers/group.ts';
 import { ConnectionLimits, PreferLocal, PriorityLevels, TwoLevels } from 'quorate/balancer/layers';
 import { OverloadedError } from 'quorate/core';
 

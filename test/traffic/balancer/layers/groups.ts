@@ -10,7 +10,7 @@ import {
   SlowStart,
 } from 'quorate/balancer/layers';
 import { InvalidOptionError } from 'quorate/core';
-import { events, pickable, play } from '../balancer-suite.js';
+import { events, pickable, play } from '../balancer-suite.ts';
 
 /** Creates the layer under test, which groups nodes by their first letter. */
 export interface GroupsTraits {

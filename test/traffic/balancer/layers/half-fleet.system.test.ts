@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { DEAD_SECONDS, simulateHalfFleet, type Protection, type Slice } from './half-fleet.js';
+import { DEAD_SECONDS, simulateHalfFleet, type Protection, type Slice } from './half-fleet.ts';
 
 const [DIES, BACK] = DEAD_SECONDS;
 const guide = readFileSync(new URL('../../../../docs/guide/layers.md', import.meta.url), 'utf8');

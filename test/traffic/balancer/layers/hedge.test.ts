@@ -10,8 +10,8 @@ import {
   type HedgeOptions,
 } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
-import { AttemptTracker } from '../../../../src/traffic/balancer/layers/attempts.js';
-import { Hedge } from '../../../../src/traffic/balancer/layers/hedge.js';
+import { AttemptTracker } from '../../../../src/traffic/balancer/layers/attempts.ts';
+import { Hedge } from '../../../../src/traffic/balancer/layers/hedge.ts';
 
 const NODES = ['a', 'b', 'c'];
 

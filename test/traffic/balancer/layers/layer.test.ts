@@ -22,9 +22,9 @@ import {
 import { InvalidOptionError, isQuorateError } from 'quorate/core';
 import { allOf, HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
-import { catchWarnings } from '../../../support/warnings.js';
-import { sequence } from '../active-nodes.js';
-import { events, pickable, play } from '../balancer-suite.js';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { sequence } from '../active-nodes.ts';
+import { events, pickable, play } from '../balancer-suite.ts';
 
 /** A test layer that blocks the nodes in `closed` and multiplies weights by `factors`. */
 class Gate extends Layer {

@@ -18,8 +18,8 @@ import {
   type OutlierEjectionOptions,
 } from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
-import { sequence } from '../active-nodes.js';
-import { budget } from '../../../support/budget.js';
+import { sequence } from '../active-nodes.ts';
+import { budget } from '../../../support/budget.ts';
 
 /** Creates OutlierEjection over round robin, with a manual clock. */
 function setUp(nodes: string, options: OutlierEjectionOptions = {}) {

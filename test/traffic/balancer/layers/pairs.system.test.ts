@@ -20,7 +20,7 @@ import { wasNotSent } from 'quorate/core';
 import { balancedFetch } from 'quorate/http';
 import { LeakyQueue, RequestScheduler } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { nextTurn } from '../../../support/next-turn.js';
+import { nextTurn } from '../../../support/next-turn.ts';
 
 const [A, B, C] = ['http://127.0.0.1:1', 'http://127.0.0.1:2', 'http://127.0.0.1:3'] as const;
 const servers = [A, B, C];

@@ -9,9 +9,9 @@ import {
   type PreferLocalOptions,
 } from 'quorate/balancer/layers';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
-import { budget } from '../../../support/budget.js';
-import { events, play } from '../balancer-suite.js';
-import { addNodes, groupsSuite, OneRequestPerNode, onlyAvailable, shares, sweep } from './groups.js';
+import { budget } from '../../../support/budget.ts';
+import { events, play } from '../balancer-suite.ts';
+import { addNodes, groupsSuite, OneRequestPerNode, onlyAvailable, shares, sweep } from './groups.ts';
 
 /** Creates a PreferLocal for zone a. A node's zone is its first letter. */
 function zones(options: Partial<PreferLocalOptions> = {}): PreferLocal {

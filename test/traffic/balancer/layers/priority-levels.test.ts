@@ -11,10 +11,10 @@ import {
   type PriorityLevelsOptions,
 } from 'quorate/balancer/layers';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
-import { tally } from '../active-nodes.js';
-import { events, play } from '../balancer-suite.js';
-import { budget } from '../../../support/budget.js';
-import { addNodes, groupsSuite, onlyAvailable, shares, sweep } from './groups.js';
+import { tally } from '../active-nodes.ts';
+import { events, play } from '../balancer-suite.ts';
+import { budget } from '../../../support/budget.ts';
+import { addNodes, groupsSuite, onlyAvailable, shares, sweep } from './groups.ts';
 
 const priorityOf = (node: string): number => node.charCodeAt(0) - 'a'.charCodeAt(0);
 

@@ -2,9 +2,9 @@ import { expect, it, vi } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { RetryBudget } from 'quorate/balancer/layers';
 import { QuorateError } from 'quorate/core';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
-import { AttemptTracker } from '../../../../src/traffic/balancer/layers/attempts.js';
-import { QueueTime } from '../../../../src/traffic/balancer/layers/queue-time.js';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
+import { AttemptTracker } from '../../../../src/traffic/balancer/layers/attempts.ts';
+import { QueueTime } from '../../../../src/traffic/balancer/layers/queue-time.ts';
 
 it.each([
   ['does not blame the server for a timeout at the deadline after a long wait', 90, 10, 'timeout', false],

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RoundRobin, type Balancer } from 'quorate/balancer';
 import { Backups, ConnectionLimits, hedged, RetryBudget, retrying } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
-import { nextTurn } from '../../../support/next-turn.js';
+import { nextTurn } from '../../../support/next-turn.ts';
 
 const refused = Object.assign(new Error('refused'), { code: 'ECONNREFUSED', syscall: 'connect' });
 

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { NoNodeError, type Balancer, type Lease } from '../../../../src/traffic/balancer/balancer.js';
-import { Backups } from '../../../../src/traffic/balancer/layers/backups.js';
-import { ConnectionLimits } from '../../../../src/traffic/balancer/layers/connection-limits.js';
-import { isUsable } from '../../../../src/traffic/balancer/layers/effective-state.js';
-import { Layer } from '../../../../src/traffic/balancer/layers/layer.js';
-import { OutlierEjection } from '../../../../src/traffic/balancer/layers/outlier-ejection.js';
-import { pickExcept } from '../../../../src/traffic/balancer/layers/pick-except.js';
-import { SessionTable } from '../../../../src/traffic/balancer/layers/sessions/session-table.js';
-import { SlowStart } from '../../../../src/traffic/balancer/layers/slow-start.js';
-import { TwoLevels } from '../../../../src/traffic/balancer/layers/two-levels.js';
-import { RoundRobin } from '../../../../src/traffic/balancer/round-robin.js';
-import { SmoothWeightedRoundRobin } from '../../../../src/traffic/balancer/smooth-weighted-round-robin.js';
+import { NoNodeError, type Balancer, type Lease } from '../../../../src/traffic/balancer/balancer.ts';
+import { Backups } from '../../../../src/traffic/balancer/layers/backups.ts';
+import { ConnectionLimits } from '../../../../src/traffic/balancer/layers/connection-limits.ts';
+import { isUsable } from '../../../../src/traffic/balancer/layers/effective-state.ts';
+import { Layer } from '../../../../src/traffic/balancer/layers/layer.ts';
+import { OutlierEjection } from '../../../../src/traffic/balancer/layers/outlier-ejection.ts';
+import { pickExcept } from '../../../../src/traffic/balancer/layers/pick-except.ts';
+import { SessionTable } from '../../../../src/traffic/balancer/layers/sessions/session-table.ts';
+import { SlowStart } from '../../../../src/traffic/balancer/layers/slow-start.ts';
+import { TwoLevels } from '../../../../src/traffic/balancer/layers/two-levels.ts';
+import { RoundRobin } from '../../../../src/traffic/balancer/round-robin.ts';
+import { SmoothWeightedRoundRobin } from '../../../../src/traffic/balancer/smooth-weighted-round-robin.ts';
 
 const OVERLOADED = expect.objectContaining({ code: 'overloaded' });
 const make = (): Balancer => new RoundRobin();

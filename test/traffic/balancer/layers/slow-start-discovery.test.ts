@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { HealthGate } from '../../../../src/traffic/balancer/layers/health-gate.js';
-import { PriorityLevels } from '../../../../src/traffic/balancer/layers/priority-levels.js';
-import { SlowStart } from '../../../../src/traffic/balancer/layers/slow-start.js';
-import { LeastConnections } from '../../../../src/traffic/balancer/least-connections.js';
+import { HealthGate } from '../../../../src/traffic/balancer/layers/health-gate.ts';
+import { PriorityLevels } from '../../../../src/traffic/balancer/layers/priority-levels.ts';
+import { SlowStart } from '../../../../src/traffic/balancer/layers/slow-start.ts';
+import { LeastConnections } from '../../../../src/traffic/balancer/least-connections.ts';
 
 it('looks up the group of a server when it is added, but not when slow start changes its weight', () => {
   let now = 0;

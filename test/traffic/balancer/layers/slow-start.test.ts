@@ -22,9 +22,9 @@ import {
   type SlowStartOptions,
 } from 'quorate/balancer/layers';
 import { InvalidOptionError } from 'quorate/core';
-import { tally } from '../active-nodes.js';
-import { budget } from '../../../support/budget.js';
-import { shares, sweep } from './groups.js';
+import { tally } from '../active-nodes.ts';
+import { budget } from '../../../support/budget.ts';
+import { shares, sweep } from './groups.ts';
 
 /** A balancer that records the weights it receives. */
 class RecordingBalancer extends WeightedRandom {

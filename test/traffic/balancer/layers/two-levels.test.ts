@@ -18,8 +18,8 @@ import {
   type TwoLevelsOptions,
 } from 'quorate/balancer/layers';
 import { InvalidOptionError, OverloadedError } from 'quorate/core';
-import { events, pickable, play } from '../balancer-suite.js';
-import { addNodes, groupsSuite, OneRequestPerNode, onlyAvailable, shares } from './groups.js';
+import { events, pickable, play } from '../balancer-suite.ts';
+import { addNodes, groupsSuite, OneRequestPerNode, onlyAvailable, shares } from './groups.ts';
 
 /** The first letter of a node is its group. */
 function twoLevels(options: Partial<TwoLevelsOptions> = {}): TwoLevels {

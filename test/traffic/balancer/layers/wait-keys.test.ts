@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { OverloadedError } from '../../../../src/base/core/errors.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
-import { ServerQueue, tagWithWaitKey } from '../../../../src/traffic/balancer/layers/server-queue.js';
+import { OverloadedError } from '../../../../src/base/core/errors.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
+import { ServerQueue, tagWithWaitKey } from '../../../../src/traffic/balancer/layers/server-queue.ts';
 
 function setUp() {
   const clock = new VirtualClock();

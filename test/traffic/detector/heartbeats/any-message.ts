@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { formatGpid, type Gpid } from '../../../../src/entries/id.js';
+import { formatGpid, type Gpid } from '../../../../src/entries/id.ts';
 
 /** The gpid of an incarnation of a process. A higher `run` has a later start time. */
 export function gpidOf(process: number, run: number): Gpid {

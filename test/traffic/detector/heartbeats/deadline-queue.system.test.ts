@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { nextRandom, seedRandom } from '../../../../src/entries/core.js';
-import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.js';
+import { nextRandom, seedRandom } from '../../../../src/entries/core.ts';
+import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.ts';
 
 describe('DeadlineQueue', () => {
   it('never returns a deadline early, or more than one tick late', () => {

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nextRandom, seedRandom } from '../../../../src/entries/core.js';
-import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.js';
-import { budget } from '../../../support/budget.js';
+import { nextRandom, seedRandom } from '../../../../src/entries/core.ts';
+import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.ts';
+import { budget } from '../../../support/budget.ts';
 
 /** The reference model: a list that is sorted on every read. */
 class NaiveQueue {

@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { printedLines, expectedLines } from '../../../tooling/example-output.js';
-import { withServers } from '../../../tooling/example-servers.js';
-import { UserProject } from '../../../tooling/user-project.js';
+import { printedLines, expectedLines } from '../../../tooling/example-output.ts';
+import { withServers } from '../../../tooling/example-servers.ts';
+import { UserProject } from '../../../tooling/user-project.ts';
 
 const section = readFileSync('docs/guide/detector.md', 'utf8').split('\n## Heartbeats\n')[1]!;
 const program = /^```ts\n([^]*?)^```$/m.exec(section)![1]!;

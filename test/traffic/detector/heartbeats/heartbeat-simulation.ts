@@ -1,4 +1,4 @@
-import { nextRandom, seedRandom, type NodeId } from '../../../../src/entries/core.js';
+import { nextRandom, seedRandom, type NodeId } from '../../../../src/entries/core.ts';
 import {
   create,
   initialState,
@@ -8,8 +8,8 @@ import {
   type HeartbeatOptions,
   type HeartbeatOutput,
   type HeartbeatState,
-} from '../../../../src/entries/detector/heartbeats.js';
-import { formatGpid, parseGpid, type Gpid } from '../../../../src/entries/id.js';
+} from '../../../../src/entries/detector/heartbeats.ts';
+import { formatGpid, parseGpid, type Gpid } from '../../../../src/entries/id.ts';
 import {
   InvariantViolation,
   nemesis,
@@ -17,7 +17,7 @@ import {
   type SimulatedHost,
   type SimulatedProtocol,
   type TraceEvent,
-} from '../../../../src/entries/testing.js';
+} from '../../../../src/entries/testing.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 const INTERVAL_MS = 100;

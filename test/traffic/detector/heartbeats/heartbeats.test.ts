@@ -1,18 +1,18 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { messagePackCodec } from '../../../../src/entries/codec.js';
-import type { NodeId, Transport } from '../../../../src/entries/core.js';
-import { FixedTimeout } from '../../../../src/entries/detector.js';
+import { messagePackCodec } from '../../../../src/entries/codec.ts';
+import type { NodeId, Transport } from '../../../../src/entries/core.ts';
+import { FixedTimeout } from '../../../../src/entries/detector.ts';
 import {
   Heartbeats,
   type HeartbeatsEvents,
   type HeartbeatsOptions,
-} from '../../../../src/entries/detector/heartbeats.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { CountingClock } from '../../../io/driver/counting-clock.js';
-import { uncaughtDuring } from '../../../replication/raft/node-cluster.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { gpidOf, runOf } from './any-message.js';
+} from '../../../../src/entries/detector/heartbeats.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { CountingClock } from '../../../io/driver/counting-clock.ts';
+import { uncaughtDuring } from '../../../replication/raft/node-cluster.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { gpidOf, runOf } from './any-message.ts';
 
 type RecordedEvent = readonly [name: string, value: unknown];
 

@@ -9,16 +9,16 @@ import {
   MissedChecks,
   NormalPhi,
   TwoWindow,
-} from '../../../../src/entries/detector.js';
+} from '../../../../src/entries/detector.ts';
 import {
   MAX_METADATA_CHARACTERS,
   MAX_METADATA_ENTRIES,
   parseMessage,
-} from '../../../../src/entries/detector/heartbeats.js';
-import { budget } from '../../../support/budget.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { fuzzedMessage, runOf } from './any-message.js';
-import { MachineRun } from './machine-run.js';
+} from '../../../../src/entries/detector/heartbeats.ts';
+import { budget } from '../../../support/budget.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { fuzzedMessage, runOf } from './any-message.ts';
+import { MachineRun } from './machine-run.ts';
 
 const RUN = runOf(2, 1);
 const BEAT = { type: 'beat', run: RUN, sequence: 3, sentAt: 4.5, intervalMs: 1000 } as const;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { runOf } from './any-message.js';
-import { MachineRun } from './machine-run.js';
+import { runOf } from './any-message.ts';
+import { MachineRun } from './machine-run.ts';
 
 const [first, second, third] = [runOf(2, 1), runOf(2, 2), runOf(2, 3)];
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { classifyIncarnation } from '../../../../src/traffic/detector/heartbeats/peer.js';
-import { runOf } from './any-message.js';
+import { classifyIncarnation } from '../../../../src/traffic/detector/heartbeats/peer.ts';
+import { runOf } from './any-message.ts';
 
 const [first, second, third] = [runOf(2, 1), runOf(2, 2), runOf(2, 3)];
 const beat = (run: string, sequence = 0) => ({ type: 'beat', run, sequence }) as const;

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { Channel, Transport } from '../../../../src/base/core/transport.js';
-import { HeartbeatLink } from '../../../../src/traffic/detector/heartbeats/link.js';
+import type { Channel, Transport } from '../../../../src/base/core/transport.ts';
+import { HeartbeatLink } from '../../../../src/traffic/detector/heartbeats/link.ts';
 
 describe('the heartbeat link', () => {
   it.each([{}, { supports: { ordered: false } }])('sets `isOrdered` to false for the channel %j', (channel) => {

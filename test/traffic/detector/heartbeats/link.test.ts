@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { DropReason, Transport } from '../../../../src/entries/core.js';
-import { Heartbeats, parseMessage, type HeartbeatsOptions } from '../../../../src/entries/detector/heartbeats.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { createTransport } from '../../../../src/entries/transport/custom.js';
-import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
-import { openUdpTransport } from '../../../../src/entries/transport/udp.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { VirtualWire } from '../../../io/transport/virtual-wire.js';
-import { gpidOf } from './any-message.js';
+import type { DropReason, Transport } from '../../../../src/entries/core.ts';
+import { Heartbeats, parseMessage, type HeartbeatsOptions } from '../../../../src/entries/detector/heartbeats.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { createTransport } from '../../../../src/entries/transport/custom.ts';
+import { openTcpTransport } from '../../../../src/entries/transport/tcp.ts';
+import { openUdpTransport } from '../../../../src/entries/transport/udp.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { VirtualWire } from '../../../io/transport/virtual-wire.ts';
+import { gpidOf } from './any-message.ts';
 
 describe('the heartbeat link', () => {
   it('sends nothing on closing that a monitor of 0.4.0 would take for a heartbeat', async () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { initialState, type HeartbeatCommand } from '../../../../src/entries/detector/heartbeats.js';
-import { LinkedMachine } from '../../../../src/traffic/detector/heartbeats/linked-machine.js';
-import { gpidOf } from './any-message.js';
+import { initialState, type HeartbeatCommand } from '../../../../src/entries/detector/heartbeats.ts';
+import { LinkedMachine } from '../../../../src/traffic/detector/heartbeats/linked-machine.ts';
+import { gpidOf } from './any-message.ts';
 
 function start(type: 'watch' | 'beatTo'): LinkedMachine {
   const options = { gpid: gpidOf(1, 1), firstHeartbeatMs: 2000, progressTimeoutMs: 500 };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
-import { LocalIncarnation } from '../../../../src/traffic/detector/heartbeats/local-incarnation.js';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
+import { LocalIncarnation } from '../../../../src/traffic/detector/heartbeats/local-incarnation.ts';
 
 const gpid = { ip: '127.0.0.1', port: 1, startTimeUs: 500, pid: 1 };
 

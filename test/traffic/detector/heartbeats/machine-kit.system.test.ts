@@ -8,11 +8,11 @@ import {
   type HeartbeatMessage,
   type HeartbeatOutput,
   type HeartbeatState,
-} from '../../../../src/entries/detector/heartbeats.js';
-import { machineCases, type MachineSetup } from '../../../../src/entries/testing.js';
-import { budget } from '../../../support/budget.js';
-import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { tightOptions, RandomInputs } from './random-inputs.js';
+} from '../../../../src/entries/detector/heartbeats.ts';
+import { machineCases, type MachineSetup } from '../../../../src/entries/testing.ts';
+import { budget } from '../../../support/budget.ts';
+import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { tightOptions, RandomInputs } from './random-inputs.ts';
 
 const outputs: Record<string, number> = {};
 const counted: Partial<Record<keyof HeartbeatCounters, number>> = {};

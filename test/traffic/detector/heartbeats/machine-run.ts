@@ -1,4 +1,4 @@
-import { NOTHING, type Input, type NodeId, type Outgoing } from '../../../../src/entries/core.js';
+import { NOTHING, type Input, type NodeId, type Outgoing } from '../../../../src/entries/core.ts';
 import {
   create,
   initialState,
@@ -9,8 +9,8 @@ import {
   type HeartbeatOptions,
   type HeartbeatOutput,
   type HeartbeatPeer,
-} from '../../../../src/entries/detector/heartbeats.js';
-import { gpidOf, runOf } from './any-message.js';
+} from '../../../../src/entries/detector/heartbeats.ts';
+import { gpidOf, runOf } from './any-message.ts';
 
 /** An output and its time. */
 export type TimedOutput = readonly [at: number, output: HeartbeatOutput];

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.js';
-import { budget } from '../../../support/budget.js';
-import { runOf } from './any-message.js';
-import { MachineRun } from './machine-run.js';
+import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.ts';
+import { budget } from '../../../support/budget.ts';
+import { runOf } from './any-message.ts';
+import { MachineRun } from './machine-run.ts';
 
 const COUNT = budget(2000, 100_000);
 const peers = Array.from({ length: COUNT }, (_, i) => `node-${i}`);

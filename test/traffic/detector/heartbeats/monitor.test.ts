@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { ChenNfdE, LogisticPhi } from '../../../../src/entries/detector.js';
-import { create } from '../../../../src/entries/detector/heartbeats.js';
-import { parseMessage } from '../../../../src/traffic/detector/heartbeats/messages.js';
-import { gpidOf, runOf } from './any-message.js';
-import { MachineRun } from './machine-run.js';
+import { ChenNfdE, LogisticPhi } from '../../../../src/entries/detector.ts';
+import { create } from '../../../../src/entries/detector/heartbeats.ts';
+import { parseMessage } from '../../../../src/traffic/detector/heartbeats/messages.ts';
+import { gpidOf, runOf } from './any-message.ts';
+import { MachineRun } from './machine-run.ts';
 
 const RUN = runOf(2, 1);
 /** The tick of the deadline queue at a heartbeat interval of one second. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { ChenNfdE, FixedTimeout, LogisticPhi, type FailureDetector } from '../../../../src/entries/detector.js';
-import { runOf } from './any-message.js';
-import { MachineRun } from './machine-run.js';
+import { ChenNfdE, FixedTimeout, LogisticPhi, type FailureDetector } from '../../../../src/entries/detector.ts';
+import { runOf } from './any-message.ts';
+import { MachineRun } from './machine-run.ts';
 
 const PEERS = ['b', 'c', 'd'];
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { ChenNfdE, FixedTimeout } from '../../../../src/entries/detector.js';
-import { create, type HeartbeatOptions } from '../../../../src/entries/detector/heartbeats.js';
-import { gpidOf } from './any-message.js';
-import { MachineRun } from './machine-run.js';
+import { ChenNfdE, FixedTimeout } from '../../../../src/entries/detector.ts';
+import { create, type HeartbeatOptions } from '../../../../src/entries/detector/heartbeats.ts';
+import { gpidOf } from './any-message.ts';
+import { MachineRun } from './machine-run.ts';
 
 /** A monitor that got heartbeat 0 of the peer b at time 0. */
 function trusting(intervalMs: number, options: Partial<HeartbeatOptions> = {}): MachineRun {

@@ -1,13 +1,13 @@
-import type { Input } from '../../../../src/entries/core.js';
-import { ChenNfdE, FixedTimeout, LogisticPhi, type FailureDetector } from '../../../../src/entries/detector.js';
+import type { Input } from '../../../../src/entries/core.ts';
+import { ChenNfdE, FixedTimeout, LogisticPhi, type FailureDetector } from '../../../../src/entries/detector.ts';
 import type {
   Heartbeat,
   HeartbeatCommand,
   HeartbeatMessage,
   HeartbeatOptions,
   HeartbeatState,
-} from '../../../../src/entries/detector/heartbeats.js';
-import { gpidOf, runOf } from './any-message.js';
+} from '../../../../src/entries/detector/heartbeats.ts';
+import { gpidOf, runOf } from './any-message.ts';
 
 type HeartbeatInput = Input<HeartbeatMessage, HeartbeatCommand>;
 

@@ -3,9 +3,9 @@ import {
   MAX_METADATA_CHARACTERS,
   MAX_METADATA_ENTRIES,
   type Heartbeat,
-} from '../../../../src/entries/detector/heartbeats.js';
-import { runOf } from './any-message.js';
-import { MachineRun } from './machine-run.js';
+} from '../../../../src/entries/detector/heartbeats.ts';
+import { runOf } from './any-message.ts';
+import { MachineRun } from './machine-run.ts';
 
 const RUN = runOf(1, 1);
 

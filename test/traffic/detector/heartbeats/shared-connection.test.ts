@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { FixedTimeout } from '../../../../src/entries/detector.js';
-import { Heartbeats, parseMessage, type HeartbeatsOptions } from '../../../../src/entries/detector/heartbeats.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { gpidOf, runOf } from './any-message.js';
+import { FixedTimeout } from '../../../../src/entries/detector.ts';
+import { Heartbeats, parseMessage, type HeartbeatsOptions } from '../../../../src/entries/detector/heartbeats.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { gpidOf, runOf } from './any-message.ts';
 
 const BEAT = { type: 'beat', run: runOf(2, 1), sequence: 0, sentAt: 0, intervalMs: 1000, announcesSilence: true };
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { runHeartbeats } from './heartbeat-simulation.js';
+import { runHeartbeats } from './heartbeat-simulation.ts';
 
 describe('heartbeats in simulation', () => {
   it('the trace is identical for the same seed, and differs for another seed', () => {

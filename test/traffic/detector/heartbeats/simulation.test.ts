@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seedsFor } from '../../../support/budget.js';
-import { runHeartbeats, type Tally } from './heartbeat-simulation.js';
+import { seedsFor } from '../../../support/budget.ts';
+import { runHeartbeats, type Tally } from './heartbeat-simulation.ts';
 
 const SEEDS = seedsFor(40, 200);
 

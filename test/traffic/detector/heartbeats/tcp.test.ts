@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { FixedTimeout } from '../../../../src/entries/detector.js';
-import { Heartbeats, type HeartbeatsEvents } from '../../../../src/entries/detector/heartbeats.js';
-import { openTcpTransport, type TcpTransport } from '../../../../src/entries/transport/tcp.js';
-import { gpidOf, runOf } from './any-message.js';
+import { FixedTimeout } from '../../../../src/entries/detector.ts';
+import { Heartbeats, type HeartbeatsEvents } from '../../../../src/entries/detector/heartbeats.ts';
+import { openTcpTransport, type TcpTransport } from '../../../../src/entries/transport/tcp.ts';
+import { gpidOf, runOf } from './any-message.ts';
 
 /** A generous timeout for each awaited event. */
 const BOUND_MS = 15_000;

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Transport } from '../../../../src/entries/core.js';
-import { FixedTimeout } from '../../../../src/entries/detector.js';
-import { Heartbeats } from '../../../../src/entries/detector/heartbeats.js';
-import { VirtualWire } from '../../../io/transport/virtual-wire.js';
-import { gpidOf } from './any-message.js';
+import type { Transport } from '../../../../src/entries/core.ts';
+import { FixedTimeout } from '../../../../src/entries/detector.ts';
+import { Heartbeats } from '../../../../src/entries/detector/heartbeats.ts';
+import { VirtualWire } from '../../../io/transport/virtual-wire.ts';
+import { gpidOf } from './any-message.ts';
 
 const run = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
 const failure = (code: string): Error => Object.assign(new Error(code), { code });

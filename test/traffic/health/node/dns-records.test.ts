@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { expect, it, onTestFinished } from 'vitest';
 import { dnsEndpoints } from 'quorate/health/node';
 import { VirtualClock } from 'quorate/testing';
-import { DnsServer } from '../dns-server.js';
+import { DnsServer } from '../dns-server.ts';
 
 const [SERVFAIL, NXDOMAIN, REFUSED] = [2, 3, 5];
 

@@ -4,9 +4,9 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
 import { HealthCheckError, httpCheck, type HttpCheckOptions } from 'quorate/health/node';
-import { Authority } from '../../../io/transport/certificates.js';
-import { freePort, neverAborted, SmallServer } from './small-server.js';
-import { nameWithTwoAddresses } from './two-addresses.js';
+import { Authority } from '../../../io/transport/certificates.ts';
+import { freePort, neverAborted, SmallServer } from './small-server.ts';
+import { nameWithTwoAddresses } from './two-addresses.ts';
 
 /**
  * Runs a check against a test server, and waits for its connection to close. Returns the error message, or `undefined`

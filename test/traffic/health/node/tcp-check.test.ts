@@ -2,8 +2,8 @@ import { getEventListeners } from 'node:events';
 import { expect, it } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
 import { HealthCheckError, tcpCheck } from 'quorate/health/node';
-import { freePort, neverAborted, SmallServer } from './small-server.js';
-import { nameWithTwoAddresses } from './two-addresses.js';
+import { freePort, neverAborted, SmallServer } from './small-server.ts';
+import { nameWithTwoAddresses } from './two-addresses.ts';
 
 it('tcpCheck passes when a connection is accepted, and closes the connection', async () => {
   const server = await SmallServer.tcp();

@@ -11,7 +11,7 @@ import {
   type RetryOptions,
 } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { catchWarnings } from '../../../support/warnings.js';
+import { catchWarnings } from '../../../support/warnings.ts';
 
 const targets = ['a', 'b', 'c'];
 const httpError = (status: number, headers = {}): Error =>

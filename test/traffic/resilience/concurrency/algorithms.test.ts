@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { aimd, ConcurrencyLimiter, gradient2, type ConcurrencyAlgorithm, vegas } from 'quorate/resilience';
-import { nextLimit } from '../../../../src/traffic/resilience/concurrency/algorithm.js';
+import { nextLimit } from '../../../../src/traffic/resilience/concurrency/algorithm.ts';
 
 const busy = { inFlight: 1000, dropped: false };
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LimitSearch } from '../../../../src/traffic/resilience/concurrency/limit-search.js';
+import { LimitSearch } from '../../../../src/traffic/resilience/concurrency/limit-search.ts';
 
 /** A search whose first round had a full limit of 100 and a latency of 10 ms. */
 function startSearch(): LimitSearch {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SampleFilter } from '../../../../src/traffic/resilience/concurrency/sample-filter.js';
+import { SampleFilter } from '../../../../src/traffic/resilience/concurrency/sample-filter.ts';
 
 function add(filter: SampleFilter, calls: number, { drops = 0, rttMs = 10, inFlight = 1 } = {}): SampleFilter {
   filter.add({ rttMs, inFlight, dropped: drops > 0 }, { calls, drops });

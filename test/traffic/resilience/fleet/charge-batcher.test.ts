@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { deferred, type Deferred } from '../../../../src/base/waiting/index.js';
-import { ChargeBatcher } from '../../../../src/traffic/resilience/fleet/charge-batcher.js';
-import type { Charge } from '../../../../src/traffic/resilience/fleet/limit-store.js';
+import { deferred, type Deferred } from '../../../../src/base/waiting/index.ts';
+import { ChargeBatcher } from '../../../../src/traffic/resilience/fleet/charge-batcher.ts';
+import type { Charge } from '../../../../src/traffic/resilience/fleet/limit-store.ts';
 
 function setUp(isPooled: boolean) {
   const clock = new VirtualClock();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { memoryStore, Registry } from 'quorate/coordination';
 import { DividedRateLimiter } from 'quorate/resilience';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 /** Calls each member once per millisecond for `seconds`, and returns the total number of allowed calls. */
 function countAllowed(members: readonly DividedRateLimiter[], seconds: number, from = 0): number {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { SqlRateLimiter, type SharedRateLimiter, type SharedRateLimiterOptions } from 'quorate/resilience';
 import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from 'quorate/sql';
-import type { DatabaseFixture } from '../../../services/transaction/databases.js';
-import { until } from '../../../support/until.js';
+import type { DatabaseFixture } from '../../../services/transaction/databases.ts';
+import { until } from '../../../support/until.ts';
 
 /** With these options an outage fails the test, and the timeout is too long for a slow machine to cause one. */
 export const RULE = { limit: 10, windowMs: 36_000_000, timeoutMs: 60_000, whenAway: 'refuse' } as const;

@@ -4,13 +4,13 @@ import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RedisRateLimiter, SqlRateLimiter } from 'quorate/resilience';
 import { postgresDatabase } from 'quorate/sql';
-import { UnnamedRedisStore } from '../../../../src/traffic/resilience/fleet/redis-compat.js';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { postgresUrl, startPgbouncer } from '../../../support/servers/postgres.js';
-import { startRedis, startRedisCluster, type RedisServer } from '../../../support/servers/redis.js';
-import { onEachDatabase } from '../../../services/transaction/databases.js';
-import { until } from '../../../support/until.js';
-import { countAllowed, RULE, sharedLimitCases, sqlLimitCases, times } from './engine-cases.js';
+import { UnnamedRedisStore } from '../../../../src/traffic/resilience/fleet/redis-compat.ts';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { postgresUrl, startPgbouncer } from '../../../support/servers/postgres.ts';
+import { startRedis, startRedisCluster, type RedisServer } from '../../../support/servers/redis.ts';
+import { onEachDatabase } from '../../../services/transaction/databases.ts';
+import { until } from '../../../support/until.ts';
+import { countAllowed, RULE, sharedLimitCases, sqlLimitCases, times } from './engine-cases.ts';
 
 /** Compatibility tests for the default Redis keys, which differ between versions. */
 function defaultKeyCases(connect: () => Redis | Cluster): void {

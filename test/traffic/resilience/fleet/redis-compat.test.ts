@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { UnnamedRedisStore } from '../../../../src/traffic/resilience/fleet/redis-compat.js';
+import { UnnamedRedisStore } from '../../../../src/traffic/resilience/fleet/redis-compat.ts';
 
 const RULE = { limit: 3, windowMs: 900, burst: 3 };
 const [SHORT, LONG] = ['quorate:limit:', 'quorate:limit:default:3/900/3:'];

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it, vi } from 'vitest';
-import { RedisScript } from '../../../../src/traffic/resilience/fleet/redis-script.js';
+import { RedisScript } from '../../../../src/traffic/resilience/fleet/redis-script.ts';
 
 const TEXT = 'return 1';
 

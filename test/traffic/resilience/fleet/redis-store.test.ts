@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createRedisStore } from '../../../../src/traffic/resilience/fleet/redis-rate-limiter.js';
+import { createRedisStore } from '../../../../src/traffic/resilience/fleet/redis-rate-limiter.ts';
 
 const RULE = { limit: 3, windowMs: 900, burst: 3 };
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { hangingLimiter } from './shared-rate-limiter-fixtures.js';
+import { hangingLimiter } from './shared-rate-limiter-fixtures.ts';
 
 describe('a limiter on a database that hangs', () => {
   it.each([

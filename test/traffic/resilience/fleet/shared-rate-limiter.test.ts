@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { RedisRateLimiter, type RedisRateLimiterOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { busyClock } from '../../../support/busy-clock.js';
-import { nextTurn } from '../../../support/next-turn.js';
-import { hangingLimiter } from './shared-rate-limiter-fixtures.js';
+import { busyClock } from '../../../support/busy-clock.ts';
+import { nextTurn } from '../../../support/next-turn.ts';
+import { hangingLimiter } from './shared-rate-limiter-fixtures.ts';
 
 /** The debt of a key that has used up its limit, in microseconds. */
 const FULL = 1_000_000;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { expressRateLimitStore, SqlRateLimiter } from 'quorate/resilience';
-import { onSqlite } from '../../../services/transaction/databases.js';
-import { RULE, sqlLimitCases } from './engine-cases.js';
+import { onSqlite } from '../../../services/transaction/databases.ts';
+import { RULE, sqlLimitCases } from './engine-cases.ts';
 
 onSqlite('SqlRateLimiter', sqlLimitCases);
 

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { ClosedError, OverloadedError, type Clock } from 'quorate/core';
 import { LeakyQueue, type LeakyQueueOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { nextTurn } from '../../../support/next-turn.js';
-import { naiveQueue } from './naive-limits.js';
+import { nextTurn } from '../../../support/next-turn.ts';
+import { naiveQueue } from './naive-limits.ts';
 
 function setUp(options: Partial<LeakyQueueOptions> = {}): { clock: VirtualClock; queue: LeakyQueue } {
   const clock = new VirtualClock();

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
 import { gcra, RateLimiter, slidingCounter, slidingLog, type RateLimiterOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { naiveBucket, naiveCounter, naiveLog } from './naive-limits.js';
+import { naiveBucket, naiveCounter, naiveLog } from './naive-limits.ts';
 
 const clock = new VirtualClock();
 const make = (options: Partial<RateLimiterOptions> = {}): RateLimiter =>

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { answerMetadata, defineService, implement, method, RequestError, rpcServer, sendHeaders } from 'quorate/rpc';
 import { httpHandler } from 'quorate/rpc/http';
-import { handlers, math } from '../math-service.js';
+import { handlers, math } from '../math-service.ts';
 
 function answer(echo: typeof handlers.echo, more = {}): Promise<Response> {
   const handle = httpHandler(rpcServer({ services: [implement(math, { ...handlers, echo })] }));

@@ -15,11 +15,11 @@ import {
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor.js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { fetchListener } from '../../../../src/entries/http/node.js';
-import { protobufCodec, rpcServer, type RpcServer } from '../../../../src/entries/rpc.js';
-import { openGrpcServer } from '../../../../src/entries/rpc/grpc.js';
-import { httpHandler } from '../../../../src/entries/rpc/http.js';
-import { errorOfStatus } from '../../../../src/traffic/rpc/status.js';
+import { fetchListener } from '../../../../src/entries/http/node.ts';
+import { protobufCodec, rpcServer, type RpcServer } from '../../../../src/entries/rpc.ts';
+import { openGrpcServer } from '../../../../src/entries/rpc/grpc.ts';
+import { httpHandler } from '../../../../src/entries/rpc/http.ts';
+import { errorOfStatus } from '../../../../src/traffic/rpc/status.ts';
 import {
   INITIAL,
   INTEROP_PROTO,
@@ -28,7 +28,7 @@ import {
   ofSize,
   TRAILING,
   type Message,
-} from '../grpc/interop.js';
+} from '../grpc/interop.ts';
 
 /**
  * Builds the descriptors that connect-es accepts instead of generated code. The descriptors from protobufjs lack fully

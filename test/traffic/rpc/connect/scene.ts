@@ -1,10 +1,10 @@
 import protobuf from 'protobufjs';
-import { defineService, implement, method, protobufService, rpcServer, type } from '../../../../src/entries/rpc.js';
-import type { Handlers, RpcServerOptions } from '../../../../src/entries/rpc.js';
-import { httpHandler, type HttpHandlerOptions } from '../../../../src/entries/rpc/http.js';
-import { envelope, EnvelopeReader, type Envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import type { ConnectError } from '../../../../src/traffic/rpc/http/connect/wire.js';
-import { errorOfStatus, STATUSES } from '../../../../src/traffic/rpc/status.js';
+import { defineService, implement, method, protobufService, rpcServer, type } from '../../../../src/entries/rpc.ts';
+import type { Handlers, RpcServerOptions } from '../../../../src/entries/rpc.ts';
+import { httpHandler, type HttpHandlerOptions } from '../../../../src/entries/rpc/http.ts';
+import { envelope, EnvelopeReader, type Envelope } from '../../../../src/traffic/rpc/envelopes.ts';
+import type { ConnectError } from '../../../../src/traffic/rpc/http/connect/wire.ts';
+import { errorOfStatus, STATUSES } from '../../../../src/traffic/rpc/status.ts';
 
 const any = { input: type<unknown>(), output: type<unknown>() };
 

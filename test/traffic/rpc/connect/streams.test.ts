@@ -1,10 +1,10 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { answerMetadata, RequestError } from '../../../../src/entries/rpc.js';
-import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
-import { messages, openBody, scene, streamOf } from './scene.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { answerMetadata, RequestError } from '../../../../src/entries/rpc.ts';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
+import { messages, openBody, scene, streamOf } from './scene.ts';
 
 const GZIP = { 'connect-content-encoding': 'gzip' };
 

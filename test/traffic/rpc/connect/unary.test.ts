@@ -1,11 +1,11 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { answerMetadata, callMetrics, jsonCodec, RequestError, type CallContext } from '../../../../src/entries/rpc.js';
-import { httpClient } from '../../../../src/entries/rpc/http.js';
-import { STATUSES } from '../../../../src/traffic/rpc/status.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
-import { echo, openBody, refusalOf, scene } from './scene.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { answerMetadata, callMetrics, jsonCodec, RequestError, type CallContext } from '../../../../src/entries/rpc.ts';
+import { httpClient } from '../../../../src/entries/rpc/http.ts';
+import { STATUSES } from '../../../../src/traffic/rpc/status.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
+import { echo, openBody, refusalOf, scene } from './scene.ts';
 
 const fail = (code: string, options = {}): never => {
   throw new RequestError(code, 'no', options);

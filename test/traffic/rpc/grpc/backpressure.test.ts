@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ClosedError } from '../../../../src/entries/core.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { MessageMemory } from '../../../../src/traffic/rpc/memory.js';
-import { LARGE, MemoryCalls } from './memory-calls.js';
+import { ClosedError } from '../../../../src/entries/core.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { MessageMemory } from '../../../../src/traffic/rpc/memory.ts';
+import { LARGE, MemoryCalls } from './memory-calls.ts';
 
 let clock: VirtualClock;
 let server: MemoryCalls;

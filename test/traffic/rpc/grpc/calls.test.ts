@@ -3,8 +3,8 @@ import { expect, it, vi } from 'vitest';
 import { ClosedError } from 'quorate/core';
 import { rpcServer } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
-import { GrpcServerCalls } from '../../../../src/traffic/rpc/grpc/calls.js';
-import { services } from '../math-service.js';
+import { GrpcServerCalls } from '../../../../src/traffic/rpc/grpc/calls.ts';
+import { services } from '../math-service.ts';
 
 it('closing a gRPC server ends open calls with UNAVAILABLE', () => {
   const clock = new VirtualClock();

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { serveRawHttp2, drain, echo, HEAD, reply } from './client-scene.js';
-import { frame } from './scene.js';
+import { serveRawHttp2, drain, echo, HEAD, reply } from './client-scene.ts';
+import { frame } from './scene.ts';
 
 describe('a server stream', () => {
   it('applies backpressure while unread, without blocking other calls', async () => {

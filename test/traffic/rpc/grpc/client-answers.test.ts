@@ -2,13 +2,13 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { meaningOf } from '../../../../src/entries/core.js';
-import { implement, jsonCodec, RequestError, type Metadata } from '../../../../src/entries/rpc.js';
-import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
-import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import { parseTimeout } from '../../../../src/traffic/rpc/grpc/fields.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { meaningOf } from '../../../../src/entries/core.ts';
+import { implement, jsonCodec, RequestError, type Metadata } from '../../../../src/entries/rpc.ts';
+import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.ts';
+import { parseTimeout } from '../../../../src/traffic/rpc/grpc/fields.ts';
 import {
   yieldThenHang,
   serveRawHttp2,
@@ -21,8 +21,8 @@ import {
   OK,
   reply,
   type RawStreamHandler,
-} from './client-scene.js';
-import { frame, serve } from './scene.js';
+} from './client-scene.ts';
+import { frame, serve } from './scene.ts';
 
 /** Makes a non-idempotent call, checks that it was sent only once, and returns its result or error. */
 async function resultOf(answer: RawStreamHandler, options: Partial<GrpcClientOptions> = {}) {

@@ -1,4 +1,4 @@
-import { rawFrame } from './client-scene.js';
+import { rawFrame } from './client-scene.ts';
 
 export const [HEADERS, RST_STREAM, SETTINGS, PING] = [1, 3, 4, 6];
 const GOAWAY = 7;

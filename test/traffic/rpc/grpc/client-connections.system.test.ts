@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
-import { serveRawTcp, clientOf, failureOf, rawFrame } from './client-scene.js';
-import { goAway, SETTINGS } from './client-connections-fixtures.js';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
+import { serveRawTcp, clientOf, failureOf, rawFrame } from './client-scene.ts';
+import { goAway, SETTINGS } from './client-connections-fixtures.ts';
 
 describe('connecting', () => {
   it.each([

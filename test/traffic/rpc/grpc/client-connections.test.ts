@@ -1,11 +1,11 @@
 import { constants, type ClientHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred, Feed } from '../../../../src/base/waiting/index.js';
-import { RoundRobin } from '../../../../src/entries/balancer.js';
-import { jsonCodec } from '../../../../src/entries/rpc.js';
-import { grpcClient } from '../../../../src/entries/rpc/grpc.js';
-import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+import { deferred, Feed } from '../../../../src/base/waiting/index.ts';
+import { RoundRobin } from '../../../../src/entries/balancer.ts';
+import { jsonCodec } from '../../../../src/entries/rpc.ts';
+import { grpcClient } from '../../../../src/entries/rpc/grpc.ts';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 import {
   yieldThenHang,
   serveRawHttp2,
@@ -18,9 +18,9 @@ import {
   rawFrame,
   readFrames,
   reply,
-} from './client-scene.js';
-import { dial, frame } from './scene.js';
-import { goAway, HEADERS, PING, RST_STREAM, SETTINGS, words } from './client-connections-fixtures.js';
+} from './client-scene.ts';
+import { dial, frame } from './scene.ts';
+import { goAway, HEADERS, PING, RST_STREAM, SETTINGS, words } from './client-connections-fixtures.ts';
 
 const {
   NGHTTP2_REFUSED_STREAM: REFUSED,

@@ -1,13 +1,13 @@
 import * as grpcJs from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { meaningOf } from '../../../../src/entries/core.js';
-import { defineService, method, protobufCodec, type Metadata } from '../../../../src/entries/rpc.js';
-import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.js';
-import { Authority } from '../../../io/transport/certificates.js';
-import { yieldThenHang, clientOf, drain, failureOf } from './client-scene.js';
-import { INITIAL, interop, interopRoot, ofSize, TRAILING, type Message } from './interop.js';
-import { connectNodeServer, grpcJsServer, ourServer, type PeerServer } from './peer-servers.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { meaningOf } from '../../../../src/entries/core.ts';
+import { defineService, method, protobufCodec, type Metadata } from '../../../../src/entries/rpc.ts';
+import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.ts';
+import { Authority } from '../../../io/transport/certificates.ts';
+import { yieldThenHang, clientOf, drain, failureOf } from './client-scene.ts';
+import { INITIAL, interop, interopRoot, ofSize, TRAILING, type Message } from './interop.ts';
+import { connectNodeServer, grpcJsServer, ourServer, type PeerServer } from './peer-servers.ts';
 
 const [IN, OUT] = [
   [27_182, 8, 1828, 45_904],

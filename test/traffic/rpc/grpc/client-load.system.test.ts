@@ -1,13 +1,13 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import { implement, protobufCodec } from '../../../../src/entries/rpc.js';
-import { budget, isThorough } from '../../../support/budget.js';
-import { serveRawHttp2, clientOf, drain, echo, failureOf, kinds } from './client-scene.js';
-import { interop, interopRoot } from './interop.js';
-import { grpcJsServer } from './peer-servers.js';
-import { serve } from './scene.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import { implement, protobufCodec } from '../../../../src/entries/rpc.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
+import { serveRawHttp2, clientOf, drain, echo, failureOf, kinds } from './client-scene.ts';
+import { interop, interopRoot } from './interop.ts';
+import { grpcJsServer } from './peer-servers.ts';
+import { serve } from './scene.ts';
 
 describe.runIf(isThorough)('under load', () => {
   /** Makes calls from 16 loops until `action` is done. */

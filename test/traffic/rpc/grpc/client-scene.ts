@@ -3,10 +3,10 @@ import { createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders } from
 import type { ServerHttp2Session, ServerHttp2Stream, ServerOptions } from 'node:http2';
 import { createServer as createTcpServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { defineService, jsonCodec, method, type } from '../../../../src/entries/rpc.js';
-import { grpcClient, type GrpcClientOptions } from '../../../../src/entries/rpc/grpc.js';
-import { EnvelopeReader } from '../../../../src/traffic/rpc/envelopes.js';
-import { frame } from './scene.js';
+import { defineService, jsonCodec, method, type } from '../../../../src/entries/rpc.ts';
+import { grpcClient, type GrpcClientOptions } from '../../../../src/entries/rpc/grpc.ts';
+import { EnvelopeReader } from '../../../../src/traffic/rpc/envelopes.ts';
+import { frame } from './scene.ts';
 
 const any = { input: type<unknown>(), output: type<unknown>() };
 

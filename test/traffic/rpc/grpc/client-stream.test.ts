@@ -3,9 +3,9 @@ import { PassThrough } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { jsonCodec } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
-import { ClientStream } from '../../../../src/traffic/rpc/grpc/client-stream.js';
-import { failureOf, HEAD, OK } from './client-scene.js';
-import { frame } from './scene.js';
+import { ClientStream } from '../../../../src/traffic/rpc/grpc/client-stream.ts';
+import { failureOf, HEAD, OK } from './client-scene.ts';
+import { frame } from './scene.ts';
 
 /** Creates an attempt with a 70 ms timeout, on a fake stream whose events the test emits. */
 function setUp() {

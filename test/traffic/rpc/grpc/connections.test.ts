@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { tryOrUndefined } from '../../../../src/base/core/callback-results.js';
-import { checkGrpcOptions } from '../../../../src/traffic/rpc/grpc/client-options.js';
-import { Connections } from '../../../../src/traffic/rpc/grpc/connections.js';
-import { serveRawHttp2, serveRawTcp } from './client-scene.js';
+import { tryOrUndefined } from '../../../../src/base/core/callback-results.ts';
+import { checkGrpcOptions } from '../../../../src/traffic/rpc/grpc/client-options.ts';
+import { Connections } from '../../../../src/traffic/rpc/grpc/connections.ts';
+import { serveRawHttp2, serveRawTcp } from './client-scene.ts';
 
 function setUp() {
   const clock = new VirtualClock();

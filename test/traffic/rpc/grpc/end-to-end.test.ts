@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { answerMetadata, implement, RequestError } from '../../../../src/entries/rpc.js';
-import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.js';
-import { Authority } from '../../../io/transport/certificates.js';
-import { stock as protoStock } from '../protobuf/shop.js';
-import { serveRawHttp2, clientOf, drain, failureOf, kinds } from './client-scene.js';
-import { dial, frame, send, serve } from './scene.js';
+import { answerMetadata, implement, RequestError } from '../../../../src/entries/rpc.ts';
+import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.ts';
+import { Authority } from '../../../io/transport/certificates.ts';
+import { stock as protoStock } from '../protobuf/shop.ts';
+import { serveRawHttp2, clientOf, drain, failureOf, kinds } from './client-scene.ts';
+import { dial, frame, send, serve } from './scene.ts';
 
 const services = [
   implement(kinds, {

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { findProgram, isInstalled } from '../../../support/servers/installed.js';
-import { shop } from '../protobuf/shop.js';
-import { guard, SERVICES } from './reflection-scene.js';
-import { serve } from './scene.js';
+import { findProgram, isInstalled } from '../../../support/servers/installed.ts';
+import { shop } from '../protobuf/shop.ts';
+import { guard, SERVICES } from './reflection-scene.ts';
+import { serve } from './scene.ts';
 
 describe.runIf(isInstalled('grpcurl'))('grpcurl without a .proto file', () => {
   async function grpcurl(data: string, ...words: string[]): Promise<string> {

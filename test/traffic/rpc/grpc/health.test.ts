@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Health } from '../../../../src/traffic/rpc/grpc/health.js';
-import { drain } from './client-scene.js';
+import { Health } from '../../../../src/traffic/rpc/grpc/health.ts';
+import { drain } from './client-scene.ts';
 
 const SERVING = { status: 1 };
 const NOT_SERVING = { status: 2 };

@@ -4,10 +4,10 @@ import { describe, expect, it, vi } from 'vitest';
 import { messagePackCodec } from 'quorate/codec';
 import { implement, rpcServer } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
-import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import { MessageMemory } from '../../../../src/traffic/rpc/memory.js';
-import { GrpcCall } from '../../../../src/traffic/rpc/grpc/incoming-call.js';
-import { handlers, math } from '../math-service.js';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.ts';
+import { MessageMemory } from '../../../../src/traffic/rpc/memory.ts';
+import { GrpcCall } from '../../../../src/traffic/rpc/grpc/incoming-call.ts';
+import { handlers, math } from '../math-service.ts';
 
 /** Creates a call whose message has arrived, but whose request stream has not yet ended. */
 function setUp() {

@@ -1,7 +1,7 @@
 import protobuf from 'protobufjs';
-import { answerMetadata, defineService, implement, method, RequestError, type } from '../../../../src/entries/rpc.js';
-import type { CallContext } from '../../../../src/entries/rpc.js';
-import { STATUSES } from '../../../../src/traffic/rpc/status.js';
+import { answerMetadata, defineService, implement, method, RequestError, type } from '../../../../src/entries/rpc.ts';
+import type { CallContext } from '../../../../src/entries/rpc.ts';
+import { STATUSES } from '../../../../src/traffic/rpc/status.ts';
 
 /** The service that gRPC's interop cases call, with the names and field numbers that their clients expect. */
 export const INTEROP_PROTO = `

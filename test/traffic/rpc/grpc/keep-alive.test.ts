@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { Http2Session } from 'node:http2';
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { keepAlive } from '../../../../src/traffic/rpc/grpc/keep-alive.js';
+import { keepAlive } from '../../../../src/traffic/rpc/grpc/keep-alive.ts';
 
 function setUp(isNeeded = () => true) {
   const clock = new VirtualClock();

@@ -1,9 +1,9 @@
 import { Duplex } from 'node:stream';
-import type { Clock } from '../../../../src/entries/core.js';
-import * as rpc from '../../../../src/entries/rpc.js';
-import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import type { ServedCall } from '../../../../src/traffic/rpc/call-context.js';
-import { GrpcServerCalls } from '../../../../src/traffic/rpc/grpc/calls.js';
+import type { Clock } from '../../../../src/entries/core.ts';
+import * as rpc from '../../../../src/entries/rpc.ts';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.ts';
+import type { ServedCall } from '../../../../src/traffic/rpc/call-context.ts';
+import { GrpcServerCalls } from '../../../../src/traffic/rpc/grpc/calls.ts';
 
 /** The server's memory budget fits four messages of this size in each direction. */
 export const LARGE = 200_000;

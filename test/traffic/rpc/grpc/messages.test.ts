@@ -1,10 +1,10 @@
 import type { Http2Stream } from 'node:http2';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it, vi } from 'vitest';
-import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import { IncomingMessages } from '../../../../src/traffic/rpc/grpc/messages.js';
-import { OutgoingItems } from '../../../../src/traffic/rpc/grpc/outgoing-items.js';
-import type { OutgoingCall } from '../../../../src/traffic/rpc/outgoing-call.js';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.ts';
+import { IncomingMessages } from '../../../../src/traffic/rpc/grpc/messages.ts';
+import { OutgoingItems } from '../../../../src/traffic/rpc/grpc/outgoing-items.ts';
+import type { OutgoingCall } from '../../../../src/traffic/rpc/outgoing-call.ts';
 
 describe('incoming messages', () => {
   function setUp(lengths: number[]) {

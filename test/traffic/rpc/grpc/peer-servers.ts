@@ -9,9 +9,9 @@ import * as grpcJs from '@grpc/grpc-js';
 import { fromJSON } from '@grpc/proto-loader';
 import protobuf from 'protobufjs';
 import { onTestFinished } from 'vitest';
-import { protobufCodec } from '../../../../src/entries/rpc.js';
-import { INITIAL, interopHandlers, interopRoot, ofSize, TRAILING, type Message } from './interop.js';
-import { serve } from './scene.js';
+import { protobufCodec } from '../../../../src/entries/rpc.ts';
+import { INITIAL, interopHandlers, interopRoot, ofSize, TRAILING, type Message } from './interop.ts';
+import { serve } from './scene.ts';
 
 /** A server that implements the interop cases. */
 export interface PeerServer {

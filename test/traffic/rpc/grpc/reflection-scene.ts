@@ -1,5 +1,5 @@
-import { RequestError } from '../../../../src/entries/rpc.js';
-import type { CallContext, Middleware } from '../../../../src/entries/rpc.js';
+import { RequestError } from '../../../../src/entries/rpc.ts';
+import type { CallContext, Middleware } from '../../../../src/entries/rpc.ts';
 
 /** The services that reflection lists on a server that serves `shop`. */
 export const SERVICES = [

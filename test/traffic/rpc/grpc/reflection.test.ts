@@ -2,14 +2,14 @@ import { createFileRegistry, fromBinary, toJson } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { defineService, implement, method, protobufService, RequestError } from '../../../../src/entries/rpc.js';
-import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import { reflectionFields } from '../../../../src/traffic/rpc/grpc/standard-files.js';
-import { messageCodec } from '../../../../src/traffic/rpc/protobuf/messages.js';
-import { statusOf } from '../../../../src/traffic/rpc/status.js';
-import { registryOf, root, shop } from '../protobuf/shop.js';
-import { guard, SERVICES } from './reflection-scene.js';
-import { dial, send, serve } from './scene.js';
+import { defineService, implement, method, protobufService, RequestError } from '../../../../src/entries/rpc.ts';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.ts';
+import { reflectionFields } from '../../../../src/traffic/rpc/grpc/standard-files.ts';
+import { messageCodec } from '../../../../src/traffic/rpc/protobuf/messages.ts';
+import { statusOf } from '../../../../src/traffic/rpc/status.ts';
+import { registryOf, root, shop } from '../protobuf/shop.ts';
+import { guard, SERVICES } from './reflection-scene.ts';
+import { dial, send, serve } from './scene.ts';
 
 interface Answer {
   readonly originalRequest: object;

@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { connect, type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 import { onTestFinished } from 'vitest';
-import { rpcServer, type RpcServerOptions } from '../../../../src/entries/rpc.js';
-import { openGrpcServer, type GrpcServerOptions } from '../../../../src/entries/rpc/grpc.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { envelope, EnvelopeReader } from '../../../../src/traffic/rpc/envelopes.js';
-import { parseStatus } from '../../../../src/traffic/rpc/grpc/fields.js';
-import { errorOfStatus } from '../../../../src/traffic/rpc/status.js';
-import { until } from '../../../support/until.js';
+import { rpcServer, type RpcServerOptions } from '../../../../src/entries/rpc.ts';
+import { openGrpcServer, type GrpcServerOptions } from '../../../../src/entries/rpc/grpc.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { envelope, EnvelopeReader } from '../../../../src/traffic/rpc/envelopes.ts';
+import { parseStatus } from '../../../../src/traffic/rpc/grpc/fields.ts';
+import { errorOfStatus } from '../../../../src/traffic/rpc/status.ts';
+import { until } from '../../../support/until.ts';
 
 /** A server on a free port, which is closed after the test. */
 export async function serve(rpc: RpcServerOptions, options: Partial<GrpcServerOptions> = {}) {

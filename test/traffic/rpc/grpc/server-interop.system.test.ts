@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import * as grpcJs from '@grpc/grpc-js';
 import { fromJSON } from '@grpc/proto-loader';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { protobufCodec } from '../../../../src/entries/rpc.js';
-import type { GrpcServerOptions } from '../../../../src/entries/rpc/grpc.js';
-import { isThorough } from '../../../support/budget.js';
-import { Authority } from '../../../io/transport/certificates.js';
-import { INITIAL, interopHandlers, interopRoot, ofSize, TRAILING, type Message } from './interop.js';
-import { serve } from './scene.js';
+import { protobufCodec } from '../../../../src/entries/rpc.ts';
+import type { GrpcServerOptions } from '../../../../src/entries/rpc/grpc.ts';
+import { isThorough } from '../../../support/budget.ts';
+import { Authority } from '../../../io/transport/certificates.ts';
+import { INITIAL, interopHandlers, interopRoot, ofSize, TRAILING, type Message } from './interop.ts';
+import { serve } from './scene.ts';
 
 const definitions = fromJSON(interopRoot.toJSON(), { defaults: true });
 const [IN, OUT] = [

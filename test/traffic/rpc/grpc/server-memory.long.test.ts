@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { begin, dial, frame, send } from './scene.js';
-import { roundTrip, start } from './server-scene.js';
+import { begin, dial, frame, send } from './scene.ts';
+import { roundTrip, start } from './server-scene.ts';
 
 it('a gRPC server accepts 300 MB of concurrent uploads', async () => {
   const { session } = await start({}, () => 1);

@@ -1,8 +1,8 @@
-import { deferred } from '../../../../src/base/waiting/index.js';
-import * as rpc from '../../../../src/entries/rpc.js';
-import { type GrpcServerOptions } from '../../../../src/entries/rpc/grpc.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { dial, frame, send, serve } from './scene.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import * as rpc from '../../../../src/entries/rpc.ts';
+import { type GrpcServerOptions } from '../../../../src/entries/rpc/grpc.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { dial, frame, send, serve } from './scene.ts';
 
 export const any = { input: rpc.type<unknown>(), output: rpc.type<unknown>() };
 const service = rpc.defineService('s', {

@@ -3,14 +3,14 @@ import { connect as connectHttp2, constants } from 'node:http2';
 import { connect } from 'node:net';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.js';
-import * as rpc from '../../../../src/entries/rpc.js';
-import { openGrpcServer } from '../../../../src/entries/rpc/grpc.js';
-import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import { FIRST_BYTES_MS } from '../../../../src/traffic/rpc/grpc/shared-port.js';
-import { Relay } from '../../../support/relay.js';
-import { answerOf, begin, dial, frame, send, serve } from './scene.js';
-import { any, roundTrip, start } from './server-scene.js';
+import { deferred } from '../../../../src/base/waiting/index.ts';
+import * as rpc from '../../../../src/entries/rpc.ts';
+import { openGrpcServer } from '../../../../src/entries/rpc/grpc.ts';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.ts';
+import { FIRST_BYTES_MS } from '../../../../src/traffic/rpc/grpc/shared-port.ts';
+import { Relay } from '../../../support/relay.ts';
+import { answerOf, begin, dial, frame, send, serve } from './scene.ts';
+import { any, roundTrip, start } from './server-scene.ts';
 
 const aborted = async ({ signal }: rpc.CallContext): Promise<unknown> => {
   if (!signal.aborted) await once(signal, 'abort');

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { FIRST_BYTES_MS, shareWithHttp2 } from '../../../../src/traffic/rpc/grpc/shared-port.js';
+import { FIRST_BYTES_MS, shareWithHttp2 } from '../../../../src/traffic/rpc/grpc/shared-port.ts';
 
 it.each([
   ['PRI ', 2],

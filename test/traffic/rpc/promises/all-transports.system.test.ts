@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { isInstalled } from '../../../support/servers/installed.js';
-import { BehindNginx, clientOf, TRANSPORTS } from './transports.js';
-import { failure, testCallGuarantees, shop, UNKNOWN } from './transport-suite.js';
+import { isInstalled } from '../../../support/servers/installed.ts';
+import { BehindNginx, clientOf, TRANSPORTS } from './transports.ts';
+import { failure, testCallGuarantees, shop, UNKNOWN } from './transport-suite.ts';
 
 describe.each(['TCP', 'WebSocket', 'fetch', 'reverseProxy'])('a call over %s', (name) =>
   testCallGuarantees(TRANSPORTS[name]!),

@@ -1,5 +1,5 @@
 import { describe } from 'vitest';
-import { TRANSPORTS } from './transports.js';
-import { testCallGuarantees } from './transport-suite.js';
+import { TRANSPORTS } from './transports.ts';
+import { testCallGuarantees } from './transport-suite.ts';
 
 describe('a call over balancedFetch', () => testCallGuarantees(TRANSPORTS['balancedFetch']!));

@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Retry } from '../../../../src/entries/resilience.js';
-import { defineService, implement, method, RequestError, rpcServer, type } from '../../../../src/entries/rpc.js';
-import { httpClient, httpHandler, type HttpHandlerOptions } from '../../../../src/entries/rpc/http.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Scene } from '../scene.js';
-import { clientOf, serve } from './transports.js';
+import { Retry } from '../../../../src/entries/resilience.ts';
+import { defineService, implement, method, RequestError, rpcServer, type } from '../../../../src/entries/rpc.ts';
+import { httpClient, httpHandler, type HttpHandlerOptions } from '../../../../src/entries/rpc/http.ts';
+import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { Scene } from '../scene.ts';
+import { clientOf, serve } from './transports.ts';
 
 const any = type<unknown>();
 const bank = defineService('bank', {

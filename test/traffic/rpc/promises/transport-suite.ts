@@ -1,7 +1,7 @@
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { deferred, onAbort } from '../../../../src/base/waiting/index.js';
-import { RateLimiter } from '../../../../src/entries/resilience.js';
+import { deferred, onAbort } from '../../../../src/base/waiting/index.ts';
+import { RateLimiter } from '../../../../src/entries/resilience.ts';
 import {
   callMetrics,
   defineService,
@@ -21,8 +21,8 @@ import {
   type CallOptions,
   type RpcServerOptions,
   type ServiceClient,
-} from '../../../../src/entries/rpc.js';
-import { MAX_BYTES, type ClientOptions, type RpcTestTransport } from './transports.js';
+} from '../../../../src/entries/rpc.ts';
+import { MAX_BYTES, type ClientOptions, type RpcTestTransport } from './transports.ts';
 
 const any = type<unknown>();
 const number: AnySchema = {

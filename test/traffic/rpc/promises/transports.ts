@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { balancedFetch, type BalancedFetch } from '../../../../src/entries/http.js';
-import { fetchListener, reverseProxy } from '../../../../src/entries/http/node.js';
-import { rpcClient, type RpcClient, type RpcClientOptions, type RpcServer } from '../../../../src/entries/rpc.js';
-import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.js';
-import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
-import { openWebSocketTransport } from '../../../../src/entries/transport/websocket/node.js';
-import { RoundRobin } from '../../../../src/entries/balancer.js';
-import { startNginx } from '../../../support/servers/nginx.js';
+import { balancedFetch, type BalancedFetch } from '../../../../src/entries/http.ts';
+import { fetchListener, reverseProxy } from '../../../../src/entries/http/node.ts';
+import { rpcClient, type RpcClient, type RpcClientOptions, type RpcServer } from '../../../../src/entries/rpc.ts';
+import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.ts';
+import { openTcpTransport } from '../../../../src/entries/transport/tcp.ts';
+import { openWebSocketTransport } from '../../../../src/entries/transport/websocket/node.ts';
+import { RoundRobin } from '../../../../src/entries/balancer.ts';
+import { startNginx } from '../../../support/servers/nginx.ts';
 
 /** The maximum input size on every transport, in bytes. */
 export const MAX_BYTES = 100_000;

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { resetWarnings } from '../../../../src/base/core/report.js';
-import { NotEncodableError } from '../../../../src/entries/codec.js';
-import { protobufCodec } from '../../../../src/entries/rpc.js';
-import { COMMON_CODECS } from '../../../../src/traffic/rpc/codecs.js';
-import { catchWarnings } from '../../../support/warnings.js';
+import { resetWarnings } from '../../../../src/base/core/report.ts';
+import { NotEncodableError } from '../../../../src/entries/codec.ts';
+import { protobufCodec } from '../../../../src/entries/rpc.ts';
+import { COMMON_CODECS } from '../../../../src/traffic/rpc/codecs.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
 
 type LongClass = Record<'fromString', (text: string) => unknown>;
 

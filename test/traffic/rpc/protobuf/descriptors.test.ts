@@ -1,7 +1,7 @@
 import { ScalarType } from '@bufbuild/protobuf';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { serviceRegistryOf, root } from './shop.js';
+import { serviceRegistryOf, root } from './shop.ts';
 
 const registry = serviceRegistryOf(root, 'shop.Stock');
 const fieldOf = (type: string, name: string) => registry.getMessage(type)!.fields.find((field) => field.name === name)!;

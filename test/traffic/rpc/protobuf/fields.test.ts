@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { catchWarnings } from '../../../support/warnings.js';
-import { codecsOf } from './shop.js';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { codecsOf } from './shop.ts';
 
 it.each(['int32', 'sint32', 'sfixed32', 'uint32', 'fixed32'])(
   'a Protobuf %s field round-trips its minimum and maximum values',

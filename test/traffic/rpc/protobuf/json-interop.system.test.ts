@@ -1,10 +1,10 @@
 import { fromBinary, fromJson, toBinary, toJson, type JsonValue } from '@bufbuild/protobuf';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { seededRandom } from '../../../../src/base/core/random.js';
-import { seedsFor } from '../../../support/budget.js';
-import { RandomJson } from './random-json.js';
-import { serviceRegistryOf, root, stock } from './shop.js';
+import { seededRandom } from '../../../../src/base/core/random.ts';
+import { seedsFor } from '../../../support/budget.ts';
+import { RandomJson } from './random-json.ts';
+import { serviceRegistryOf, root, stock } from './shop.ts';
 
 const registry = serviceRegistryOf(root, 'shop.Stock');
 const Everything = registry.getMessage('shop.Everything')!;

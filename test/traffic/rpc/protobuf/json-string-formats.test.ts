@@ -7,7 +7,7 @@ import {
   parseInteger,
   parseMask,
   parseTimestamp,
-} from '../../../../src/traffic/rpc/protobuf/json/string-formats.js';
+} from '../../../../src/traffic/rpc/protobuf/json/string-formats.ts';
 
 it('timestamps agree with Date around the ends of months, in leap years and centuries', () => {
   const times = [1900, 1969, 2000, 2024, 2100].flatMap((year) =>

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { z } from 'zod';
-import { protobufService } from '../../../../src/entries/rpc.js';
-import { openApiOf } from '../../../../src/entries/rpc/http.js';
-import { root, stock } from './shop.js';
+import { protobufService } from '../../../../src/entries/rpc.ts';
+import { openApiOf } from '../../../../src/entries/rpc/http.ts';
+import { root, stock } from './shop.ts';
 
 const { input: codec } = stock.codec!.of('', 'echoAll')!.json!;
 const read = (text: string): unknown => codec.decode(Buffer.from(text));

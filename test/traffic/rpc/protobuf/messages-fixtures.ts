@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
-import { codePoint } from '../../../support/code-point.js';
-import { messageCodec, type Fields } from '../../../../src/traffic/rpc/protobuf/messages.js';
+import { codePoint } from '../../../support/code-point.ts';
+import { messageCodec, type Fields } from '../../../../src/traffic/rpc/protobuf/messages.ts';
 
 export const fields: Fields = {
   flag: [1, 'bool'],

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { MalformedError } from '../../../../src/base/core/errors.js';
-import { stock } from './shop.js';
-import { codec, values, written } from './messages-fixtures.js';
+import { MalformedError } from '../../../../src/base/core/errors.ts';
+import { stock } from './shop.ts';
+import { codec, values, written } from './messages-fixtures.ts';
 
 it.each([
   ['messageCodec', codec],

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { toBytes } from '../../../../src/services/coordination/etcd-server/protobuf.js';
-import { messageCodec } from '../../../../src/traffic/rpc/protobuf/messages.js';
-import { budget } from '../../../support/budget.js';
-import { codec, fields, Message, values, written } from './messages-fixtures.js';
+import { toBytes } from '../../../../src/services/coordination/etcd-server/protobuf.ts';
+import { messageCodec } from '../../../../src/traffic/rpc/protobuf/messages.ts';
+import { budget } from '../../../support/budget.ts';
+import { codec, fields, Message, values, written } from './messages-fixtures.ts';
 
 const RUNS = { numRuns: budget(40, 300) };
 

@@ -1,7 +1,7 @@
 import protobuf from 'protobufjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { protobufCodec } from '../../../../src/entries/rpc.js';
-import { codecsOf } from './shop.js';
+import { protobufCodec } from '../../../../src/entries/rpc.ts';
+import { codecsOf } from './shop.ts';
 
 const BIGINT = { int64: 'bigint' } as const;
 const hex = (text: string): Uint8Array => Buffer.from(text.replaceAll(' ', ''), 'hex');

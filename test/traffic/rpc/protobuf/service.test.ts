@@ -12,12 +12,12 @@ import {
   type Implementation,
   type Methods,
   type ServiceDefinition,
-} from '../../../../src/entries/rpc.js';
-import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.js';
-import { toArray } from '../../../support/to-array.js';
-import { Scene } from '../scene.js';
-import { root, shop, stock } from './shop.js';
-import { catchWarnings } from '../../../support/warnings.js';
+} from '../../../../src/entries/rpc.ts';
+import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.ts';
+import { toArray } from '../../../support/to-array.ts';
+import { Scene } from '../scene.ts';
+import { root, shop, stock } from './shop.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
 
 const BIG = 2n ** 62n + 1n;
 

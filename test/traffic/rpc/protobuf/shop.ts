@@ -9,9 +9,9 @@ import {
   type,
   type MethodCodecs,
   type ProtobufOptions,
-} from '../../../../src/entries/rpc.js';
-import { describeFiles } from '../../../../src/traffic/rpc/protobuf/descriptors/files.js';
-import { fileDescriptorCodec } from '../../../../src/traffic/rpc/protobuf/descriptors/format.js';
+} from '../../../../src/entries/rpc.ts';
+import { describeFiles } from '../../../../src/traffic/rpc/protobuf/descriptors/files.ts';
+import { fileDescriptorCodec } from '../../../../src/traffic/rpc/protobuf/descriptors/format.ts';
 
 export const root = protobuf.loadSync(fileURLToPath(new URL('protos/shop.proto', import.meta.url)));
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { WireReader } from '../../../../src/traffic/rpc/protobuf/wire-reader.js';
+import { WireReader } from '../../../../src/traffic/rpc/protobuf/wire-reader.ts';
 
 it('WireReader skips every wire type, and does not count sibling groups toward the nesting limit', () => {
   const group = [11, 8, 200, 1, 9, 0, 0, 0, 0, 0, 0, 0, 0, 10, 1, 12, 19, 20, 13, 0, 0, 0, 0, 12];

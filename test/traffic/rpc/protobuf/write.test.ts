@@ -1,9 +1,9 @@
 import protobuf from 'protobufjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { resetWarnings } from '../../../../src/base/core/report.js';
-import { protobufCodec } from '../../../../src/entries/rpc.js';
-import { catchWarnings } from '../../../support/warnings.js';
-import { codecsOf, stock } from './shop.js';
+import { resetWarnings } from '../../../../src/base/core/report.ts';
+import { protobufCodec } from '../../../../src/entries/rpc.ts';
+import { catchWarnings } from '../../../support/warnings.ts';
+import { codecsOf, stock } from './shop.ts';
 
 beforeEach(resetWarnings);
 

@@ -3,17 +3,17 @@ import { createServer as createSecureServer, Server as SecureServer } from 'node
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { WebSocketServer } from 'ws';
-import { formatAddress } from '../../../../base/core/address.js';
-import type { ByteStream, StreamRefusal } from '../../stream/byte-stream.js';
-import { listen } from '../../tcp/address.js';
-import { PendingStreams, PendingStream } from '../../tcp/pending-stream.js';
-import { refusalByTls } from '../../tcp/certificate.js';
-import type { CheckedTls } from '../../tcp/tls-options.js';
-import { Admission } from './admission.js';
-import { WS_OPTIONS, type Ws } from './load-ws.js';
-import type { CheckedWebSocketOptions } from './options.js';
-import { pathOf, handleUpgrades } from './shared-server.js';
-import { WsStream } from './ws-stream.js';
+import { formatAddress } from '../../../../base/core/address.ts';
+import type { ByteStream, StreamRefusal } from '../../stream/byte-stream.ts';
+import { listen } from '../../tcp/address.ts';
+import { PendingStreams, PendingStream } from '../../tcp/pending-stream.ts';
+import { refusalByTls } from '../../tcp/certificate.ts';
+import type { CheckedTls } from '../../tcp/tls-options.ts';
+import { Admission } from './admission.ts';
+import { WS_OPTIONS, type Ws } from './load-ws.ts';
+import type { CheckedWebSocketOptions } from './options.ts';
+import { pathOf, handleUpgrades } from './shared-server.ts';
+import { WsStream } from './ws-stream.ts';
 
 /** The first byte of a TLS handshake. */
 const TLS_HANDSHAKE = 0x16;

@@ -1,13 +1,13 @@
 import type { IncomingMessage } from 'node:http';
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { reasonOf } from '../../../../base/core/reason.js';
-import { systemClock } from '../../../../base/core/system.js';
-import { withTimeout } from '../../../../base/waiting/index.js';
-import type { StreamRefusal } from '../../stream/byte-stream.js';
-import type { CheckedStreamOptions } from '../../stream/options.js';
-import { ConnectionRefusedError } from '../../stream/refusal.js';
-import type { PendingStream } from '../../tcp/pending-stream.js';
-import type { WebSocketNodeTransportOptions } from './options.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { reasonOf } from '../../../../base/core/reason.ts';
+import { systemClock } from '../../../../base/core/system.ts';
+import { withTimeout } from '../../../../base/waiting/index.ts';
+import type { StreamRefusal } from '../../stream/byte-stream.ts';
+import type { CheckedStreamOptions } from '../../stream/options.ts';
+import { ConnectionRefusedError } from '../../stream/refusal.ts';
+import type { PendingStream } from '../../tcp/pending-stream.ts';
+import type { WebSocketNodeTransportOptions } from './options.ts';
 
 /** The option `admit`. */
 type Admit = NonNullable<WebSocketNodeTransportOptions['admit']>;

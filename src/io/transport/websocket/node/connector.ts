@@ -1,15 +1,15 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import type { ByteStream } from '../../stream/byte-stream.js';
-import { attemptTimeoutOption } from '../../tcp/dial-steps.js';
-import type { SecureConnector } from '../../tcp/secure-node.js';
-import { sharedLookup } from '../../tcp/shared-lookup.js';
-import type { CheckedTls } from '../../tcp/tls-options.js';
-import { checkUrl } from '../address.js';
-import { dialPlatform } from '../platform-stream.js';
-import type { Acceptor } from './acceptor.js';
-import { WS_OPTIONS, type Ws } from './load-ws.js';
-import { checkSecureUrl, type CheckedWebSocketOptions } from './options.js';
-import { WsStream } from './ws-stream.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import type { ByteStream } from '../../stream/byte-stream.ts';
+import { attemptTimeoutOption } from '../../tcp/dial-steps.ts';
+import type { SecureConnector } from '../../tcp/secure-node.ts';
+import { sharedLookup } from '../../tcp/shared-lookup.ts';
+import type { CheckedTls } from '../../tcp/tls-options.ts';
+import { checkUrl } from '../address.ts';
+import { dialPlatform } from '../platform-stream.ts';
+import type { Acceptor } from './acceptor.ts';
+import { WS_OPTIONS, type Ws } from './load-ws.ts';
+import { checkSecureUrl, type CheckedWebSocketOptions } from './options.ts';
+import { WsStream } from './ws-stream.ts';
 
 /** Skips the host name check: addresses change, so the handshake checks the certificate against the node id. */
 const SKIP_HOSTNAME_CHECK = { rejectUnauthorized: true, checkServerIdentity: () => undefined };

@@ -1,6 +1,6 @@
 import type { WebSocket, WebSocketServer } from 'ws';
-import { exportsOf, missingPackageError, outdatedVersionError } from '../../../../base/core/optional-package.js';
-import { MAX_MESSAGE_BYTES } from '../message.js';
+import { exportsOf, missingPackageError, outdatedVersionError } from '../../../../base/core/optional-package.ts';
+import { MAX_MESSAGE_BYTES } from '../message.ts';
 
 /** The parts of the `ws` package that the transport uses. */
 export interface Ws {

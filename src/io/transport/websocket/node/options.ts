@@ -1,22 +1,22 @@
 import { Server as HttpServer, type IncomingMessage } from 'node:http';
 import { Server as HttpsServer } from 'node:https';
-import type { HostPort } from '../../../../base/core/address.js';
-import { InvalidOptionError } from '../../../../base/core/errors.js';
-import type { NodeId } from '../../../../base/core/node-id.js';
+import type { HostPort } from '../../../../base/core/address.ts';
+import { InvalidOptionError } from '../../../../base/core/errors.ts';
+import type { NodeId } from '../../../../base/core/node-id.ts';
 import {
   checkBoolean,
   checkFunction,
   checkList,
   checkOptionKeys,
   checkOptions,
-} from '../../../../base/core/options.js';
-import { hasUnsetSecret, warnOfUnsetSecret } from '../../secrets.js';
-import { checkStreamOptions, checkMilliseconds, STREAM_KEYS, type CheckedStreamOptions } from '../../stream/options.js';
-import { checkListen } from '../../tcp/address.js';
-import { checkTls, type CheckedTls, type TlsOptions } from '../../tcp/tls-options.js';
-import type { WebSocketTransportOptions } from '../../websocket.js';
-import { checkUrl, PING_INTERVAL_MS } from '../address.js';
-import type { WebSocketConstructor } from '../platform-stream.js';
+} from '../../../../base/core/options.ts';
+import { hasUnsetSecret, warnOfUnsetSecret } from '../../secrets.ts';
+import { checkStreamOptions, checkMilliseconds, STREAM_KEYS, type CheckedStreamOptions } from '../../stream/options.ts';
+import { checkListen } from '../../tcp/address.ts';
+import { checkTls, type CheckedTls, type TlsOptions } from '../../tcp/tls-options.ts';
+import type { WebSocketTransportOptions } from '../../websocket.ts';
+import { checkUrl, PING_INTERVAL_MS } from '../address.ts';
+import type { WebSocketConstructor } from '../platform-stream.ts';
 
 /** Where to listen: on a dedicated port, or on an existing HTTP server. */
 export type WebSocketListen =

@@ -5,8 +5,8 @@
 import type { IncomingMessage, Server } from 'node:http';
 import { Server as SecureServer } from 'node:https';
 import type { Duplex } from 'node:stream';
-import { sharedWeakMap } from '../../../../base/core/copies.js';
-import { QuorateError } from '../../../../base/core/errors.js';
+import { sharedWeakMap } from '../../../../base/core/copies.ts';
+import { QuorateError } from '../../../../base/core/errors.ts';
 
 /** Accepts or refuses a WebSocket upgrade request. */
 export type UpgradeHandler = (request: IncomingMessage, head: Buffer) => void;

@@ -1,7 +1,7 @@
-import { QuorateError } from '../../../../base/core/errors.js';
-import { SecureNode, type SecureConnector, type SecureTransport } from '../../tcp/secure-node.js';
-import type { TlsOptions } from '../../tcp/tls-options.js';
-import type { CheckedWebSocketOptions } from './options.js';
+import { QuorateError } from '../../../../base/core/errors.ts';
+import { SecureNode, type SecureConnector, type SecureTransport } from '../../tcp/secure-node.ts';
+import type { TlsOptions } from '../../tcp/tls-options.ts';
+import type { CheckedWebSocketOptions } from './options.ts';
 
 /** A transport over WebSockets on Node, made by `openWebSocketTransport`. */
 export interface WebSocketTransport extends SecureTransport {

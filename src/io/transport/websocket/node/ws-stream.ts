@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { WebSocket } from 'ws';
-import type { ByteStream, ByteStreamListener, PeerCertificate, StreamRefusal } from '../../stream/byte-stream.js';
-import { peerCertificate, refusalByTls } from '../../tcp/certificate.js';
-import { DialSteps } from '../../tcp/dial-steps.js';
-import { keepAlive } from '../../tcp/socket-stream.js';
-import { sendInParts } from '../message.js';
+import type { ByteStream, ByteStreamListener, PeerCertificate, StreamRefusal } from '../../stream/byte-stream.ts';
+import { peerCertificate, refusalByTls } from '../../tcp/certificate.ts';
+import { DialSteps } from '../../tcp/dial-steps.ts';
+import { keepAlive } from '../../tcp/socket-stream.ts';
+import { sendInParts } from '../message.ts';
 
 /** The largest WebSocket control frame. A proxy may send such frames, so they do not show that the peer is alive. */
 const MAX_CONTROL_BYTES = 131;

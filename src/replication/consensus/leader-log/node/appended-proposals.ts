@@ -1,4 +1,4 @@
-import type { Position } from '../../joining.js';
+import type { Position } from '../../joining.ts';
 
 /**
  * The forwarded proposals whose entries the leader has appended, but not confirmed as committed. Leaders of different

@@ -1,4 +1,4 @@
-import type { Cancel, Clock } from '../../../../base/core/clock.js';
+import type { Cancel, Clock } from '../../../../base/core/clock.ts';
 
 /**
  * The forwarded proposals that this node has applied, and whose calls wait until the leader has applied them too. That

@@ -1,7 +1,7 @@
-import type { Cancel, Clock } from '../../../../base/core/clock.js';
-import { checkSignal } from '../../../../base/waiting/index.js';
-import type { CallOptions } from '../../../../io/requests/call-options.js';
-import { openCall, type OpenCall } from '../../../../io/requests/open-calls.js';
+import type { Cancel, Clock } from '../../../../base/core/clock.ts';
+import { checkSignal } from '../../../../base/waiting/index.ts';
+import type { CallOptions } from '../../../../io/requests/call-options.ts';
+import { openCall, type OpenCall } from '../../../../io/requests/open-calls.ts';
 
 /** Options of {@link BlockedCallers}. */
 export interface BlockedCallersOptions {

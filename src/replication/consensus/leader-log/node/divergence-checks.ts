@@ -1,12 +1,12 @@
 /** Detects members whose logs have diverged, for example after a restore from a stale journal. */
-import { equalBytes } from '../../../../base/core/bytes.js';
-import type { AckedPosition, DivergenceChecks } from '../../../log/divergence-detector.js';
-import { highestKnownCommit } from '../commit-marker.js';
-import { memberIdsIn } from '../configuration.js';
-import type { Entry } from '../entry.js';
-import { entryAt, firstIndexInMemory, termAt, type LogState } from '../log.js';
-import { isReplication, type LeaderLogMessage } from '../messages.js';
-import { configurationIndex, currentConfiguration, type LeaderLogState } from '../state.js';
+import { equalBytes } from '../../../../base/core/bytes.ts';
+import type { AckedPosition, DivergenceChecks } from '../../../log/divergence-detector.ts';
+import { highestKnownCommit } from '../commit-marker.ts';
+import { memberIdsIn } from '../configuration.ts';
+import type { Entry } from '../entry.ts';
+import { entryAt, firstIndexInMemory, termAt, type LogState } from '../log.ts';
+import { isReplication, type LeaderLogMessage } from '../messages.ts';
+import { configurationIndex, currentConfiguration, type LeaderLogState } from '../state.ts';
 
 /**
  * Creates the checks that detect, from messages, that a member's journal has lost entries:

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import type { DropReason } from '../../../../base/core/transport.js';
-import { inMicrotask } from '../../../../base/core/microtask.js';
-import type { MessageLimits } from '../../../log/message-limits.js';
-import type { LeaderLogCommand } from '../commands.js';
-import type { LeaderLogMessage } from '../messages.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import type { DropReason } from '../../../../base/core/transport.ts';
+import { inMicrotask } from '../../../../base/core/microtask.ts';
+import type { MessageLimits } from '../../../log/message-limits.ts';
+import type { LeaderLogCommand } from '../commands.ts';
+import type { LeaderLogMessage } from '../messages.ts';
 
 type DropReport = 'unreachable' | 'snapshotFailed';
 

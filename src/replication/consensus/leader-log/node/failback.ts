@@ -1,10 +1,10 @@
 /** Failback returns leadership to a preferred member once that member has recovered and stayed healthy for a while. */
-import type { Clock } from '../../../../base/core/clock.js';
-import { checkNodeId, type NodeId } from '../../../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
-import { reporter, createWarnOnce, type ReportOptions } from '../../../../base/core/report.js';
-import type { LeaderLogState } from '../state.js';
-import type { LeaderLogStatus } from './status.js';
+import type { Clock } from '../../../../base/core/clock.ts';
+import { checkNodeId, type NodeId } from '../../../../base/core/node-id.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
+import { reporter, createWarnOnce, type ReportOptions } from '../../../../base/core/report.ts';
+import type { LeaderLogState } from '../state.ts';
+import type { LeaderLogStatus } from './status.ts';
 
 /** The option `failback`: which member should lead whenever it can. */
 export interface FailbackOptions {

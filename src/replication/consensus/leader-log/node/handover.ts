@@ -2,11 +2,11 @@
  * Hands leadership to a follower during a graceful stop, so that the cluster need not wait for an election timeout.
  * `host.heartbeat()` waits for one heartbeat interval.
  */
-import { isQuorateError } from '../../../../base/core/errors.js';
-import type { CallOptions } from '../../../../io/requests/call-options.js';
-import type { Host } from './host.js';
-import type { ResolvedLeaderLogOptions } from '../options.js';
-import type { LeaderLogState } from '../state.js';
+import { isQuorateError } from '../../../../base/core/errors.ts';
+import type { CallOptions } from '../../../../io/requests/call-options.ts';
+import type { Host } from './host.ts';
+import type { ResolvedLeaderLogOptions } from '../options.ts';
+import type { LeaderLogState } from '../state.ts';
 
 /** A leader that is being stopped. */
 export interface StoppingLeader<Result> {

@@ -1,24 +1,24 @@
-import type { LogHost } from '../../../log/log-host.js';
-import type { LogHostOptions } from '../../../log/log-host-options.js';
-import type { SentData } from '../../../log/link-watch.js';
-import { commitRoleOf } from '../../../log/commit-notices.js';
-import { roundNumber } from '../../../log/round-trips.js';
-import { payloadBytes } from '../../entry-size.js';
-import { hasAlwaysLedAlone } from '../admission.js';
-import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
-import { takeCommitMarker } from '../commit-marker.js';
-import { membersIn } from '../configuration.js';
-import { entriesBytes, type Entry, type LeaderLogRecord } from '../entry.js';
-import { neverHadCommands } from '../log.js';
-import { canReach } from '../membership.js';
-import { isReplication, type LeaderLogMessage } from '../messages.js';
-import type { LeaderLogMachine } from '../machine.js';
-import { createDivergenceChecks } from './divergence-checks.js';
-import type { ResolvedNodeOptions } from './options.js';
-import { sendSample } from './samples.js';
-import { decodeEntry, encodeRecords } from '../record-codec.js';
-import { isSendingSnapshot } from '../snapshot-sending.js';
-import { currentConfiguration, type LeaderLogState } from '../state.js';
+import type { LogHost } from '../../../log/log-host.ts';
+import type { LogHostOptions } from '../../../log/log-host-options.ts';
+import type { SentData } from '../../../log/link-watch.ts';
+import { commitRoleOf } from '../../../log/commit-notices.ts';
+import { roundNumber } from '../../../log/round-trips.ts';
+import { payloadBytes } from '../../entry-size.ts';
+import { hasAlwaysLedAlone } from '../admission.ts';
+import type { LeaderLogCommand, LeaderLogOutput } from '../commands.ts';
+import { takeCommitMarker } from '../commit-marker.ts';
+import { membersIn } from '../configuration.ts';
+import { entriesBytes, type Entry, type LeaderLogRecord } from '../entry.ts';
+import { neverHadCommands } from '../log.ts';
+import { canReach } from '../membership.ts';
+import { isReplication, type LeaderLogMessage } from '../messages.ts';
+import type { LeaderLogMachine } from '../machine.ts';
+import { createDivergenceChecks } from './divergence-checks.ts';
+import type { ResolvedNodeOptions } from './options.ts';
+import { sendSample } from './samples.ts';
+import { decodeEntry, encodeRecords } from '../record-codec.ts';
+import { isSendingSnapshot } from '../snapshot-sending.ts';
+import { currentConfiguration, type LeaderLogState } from '../state.ts';
 
 /** A {@link LogHost} for the leader-based protocols. The host performs all I/O for a node's protocol machine. */
 export type Host<Result> = LogHost<

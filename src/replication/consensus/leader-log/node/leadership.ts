@@ -1,12 +1,12 @@
-import type { Clock } from '../../../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
-import { asInterruption, asRefusal } from '../../../../base/core/interruption.js';
-import { checkSignal, withAnySignal } from '../../../../base/waiting/index.js';
-import { isExpectedError } from '../../../../io/driver/node-events.js';
-import type { CallOptions } from '../../../../io/requests/call-options.js';
-import { openCall, type OpenCall } from '../../../../io/requests/open-calls.js';
-import type { LeaderLogCommand } from '../commands.js';
-import type { LeaderLogState } from '../state.js';
+import type { Clock } from '../../../../base/core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../../base/core/errors.ts';
+import { asInterruption, asRefusal } from '../../../../base/core/interruption.ts';
+import { checkSignal, withAnySignal } from '../../../../base/waiting/index.ts';
+import { isExpectedError } from '../../../../io/driver/node-events.ts';
+import type { CallOptions } from '../../../../io/requests/call-options.ts';
+import { openCall, type OpenCall } from '../../../../io/requests/open-calls.ts';
+import type { LeaderLogCommand } from '../commands.ts';
+import type { LeaderLogState } from '../state.ts';
 
 /**
  * A handle for one period ("turn") in which a node is the primary, returned by `lead`. The log gets a prefix of the

@@ -1,43 +1,43 @@
-import type { EndpointSource } from '../../../../traffic/members/member-source.js';
-import { ClosedError } from '../../../../base/core/errors.js';
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { checkSignal, watchTimeout, holdProcessUntil } from '../../../../base/waiting/index.js';
-import { Emitter, type NodeEmitter } from '../../../../io/driver/emitter.js';
-import { callListeners } from '../../../../io/driver/node-events.js';
-import { checkCallOptions, type CallOptions } from '../../../../io/requests/call-options.js';
-import type { Position } from '../../joining.js';
-import { silentSuccessorError } from '../../../log/log-errors.js';
-import { LogHost } from '../../../log/log-host.js';
-import { IdentityAnnouncer } from '../../../log/identity-announcer.js';
-import type { ProtocolMembers } from '../../../log/member-changes.js';
-import type { LogEndpointsOptions } from '../../../log/member-sources.js';
-import type { ProtocolDiagnostics } from '../../../log/problems.js';
-import type { OnAppended } from '../../../log/proposals.js';
-import type { ReadyOptions } from '../../../log/ready.js';
+import type { EndpointSource } from '../../../../traffic/members/member-source.ts';
+import { ClosedError } from '../../../../base/core/errors.ts';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { checkSignal, watchTimeout, holdProcessUntil } from '../../../../base/waiting/index.ts';
+import { Emitter, type NodeEmitter } from '../../../../io/driver/emitter.ts';
+import { callListeners } from '../../../../io/driver/node-events.ts';
+import { checkCallOptions, type CallOptions } from '../../../../io/requests/call-options.ts';
+import type { Position } from '../../joining.ts';
+import { silentSuccessorError } from '../../../log/log-errors.ts';
+import { LogHost } from '../../../log/log-host.ts';
+import { IdentityAnnouncer } from '../../../log/identity-announcer.ts';
+import type { ProtocolMembers } from '../../../log/member-changes.ts';
+import type { LogEndpointsOptions } from '../../../log/member-sources.ts';
+import type { ProtocolDiagnostics } from '../../../log/problems.ts';
+import type { OnAppended } from '../../../log/proposals.ts';
+import type { ReadyOptions } from '../../../log/ready.ts';
 import type {
   ChangeMembersOptions,
   LogNodeEvents,
   MembershipRequest,
   ReplicatedLog,
-} from '../../../log/replicated-log.js';
-import type { MembershipManager } from '../../../log/membership-manager.js';
-import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
-import { memberIdsIn, membersIn } from '../configuration.js';
-import type { Configuration, Entry, Member } from '../entry.js';
-import { Forwarding, type ForwardingHost } from '../forwarding.js';
-import type { LeaderLogMachine } from '../machine.js';
-import { DroppedMessages } from './dropped-messages.js';
-import { startFailback } from './failback.js';
-import { openForwardedProposals, type ForwardedProposals } from './forwarded-proposals.js';
-import { handOver } from './handover.js';
-import { createHostOptions, type Host, type HostOptions } from './host.js';
-import { LeadershipManager, type Leadership } from './leadership.js';
-import { BlockedCallers } from './blocked-callers.js';
-import type { ResolvedNodeOptions } from './options.js';
-import { RemovalWatch } from './removal-watch.js';
-import { SnapshotTransfers } from './snapshots.js';
-import { machineStatus, diagnosticsOf, type LeaderLogStatus } from './status.js';
-import { currentConfiguration, type ConfigurationAt, type LeaderLogState } from '../state.js';
+} from '../../../log/replicated-log.ts';
+import type { MembershipManager } from '../../../log/membership-manager.ts';
+import type { LeaderLogCommand, LeaderLogOutput } from '../commands.ts';
+import { memberIdsIn, membersIn } from '../configuration.ts';
+import type { Configuration, Entry, Member } from '../entry.ts';
+import { Forwarding, type ForwardingHost } from '../forwarding.ts';
+import type { LeaderLogMachine } from '../machine.ts';
+import { DroppedMessages } from './dropped-messages.ts';
+import { startFailback } from './failback.ts';
+import { openForwardedProposals, type ForwardedProposals } from './forwarded-proposals.ts';
+import { handOver } from './handover.ts';
+import { createHostOptions, type Host, type HostOptions } from './host.ts';
+import { LeadershipManager, type Leadership } from './leadership.ts';
+import { BlockedCallers } from './blocked-callers.ts';
+import type { ResolvedNodeOptions } from './options.ts';
+import { RemovalWatch } from './removal-watch.ts';
+import { SnapshotTransfers } from './snapshots.ts';
+import { machineStatus, diagnosticsOf, type LeaderLogStatus } from './status.ts';
+import { currentConfiguration, type ConfigurationAt, type LeaderLogState } from '../state.ts';
 
 /** The events of a node, with the arguments of their listeners. */
 export interface LeaderLogEvents<Role extends string = string> extends LogNodeEvents {

@@ -1,13 +1,13 @@
-import { checkBoolean, defaultUpTo } from '../../../../base/core/options.js';
-import { systemSeed } from '../../../../base/core/system.js';
-import type { Channel } from '../../../../base/core/transport.js';
-import { groupChannelName, resolveSizeOption, maxPayloadBytes } from '../../../../io/driver/group.js';
-import { resolveLogNodeOptions, type LogNodeOptions, type ResolvedLogNodeOptions } from '../../../log/log-options.js';
-import type { AnyStateMachine, StateMachine } from '../../../log/state-machine.js';
-import { leaderLogCodec } from '../message-codec.js';
-import type { ProtocolName } from '../protocol.js';
-import type { LeaderLogOptions, ResolvedLeaderLogOptions } from '../options.js';
-import { resolveFailback, type FailbackOptions } from './failback.js';
+import { checkBoolean, defaultUpTo } from '../../../../base/core/options.ts';
+import { systemSeed } from '../../../../base/core/system.ts';
+import type { Channel } from '../../../../base/core/transport.ts';
+import { groupChannelName, resolveSizeOption, maxPayloadBytes } from '../../../../io/driver/group.ts';
+import { resolveLogNodeOptions, type LogNodeOptions, type ResolvedLogNodeOptions } from '../../../log/log-options.ts';
+import type { AnyStateMachine, StateMachine } from '../../../log/state-machine.ts';
+import { leaderLogCodec } from '../message-codec.ts';
+import type { ProtocolName } from '../protocol.ts';
+import type { LeaderLogOptions, ResolvedLeaderLogOptions } from '../options.ts';
+import { resolveFailback, type FailbackOptions } from './failback.ts';
 
 /** The options that the nodes of Raft, Zab and primary-backup share, besides those of their machines. */
 export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<Result>> extends LogNodeOptions<

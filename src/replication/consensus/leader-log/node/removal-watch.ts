@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { existedAtJoin } from '../../joining.js';
-import { memberIdsIn } from '../configuration.js';
-import type { Configuration } from '../entry.js';
-import { termAt } from '../log.js';
-import { configurationAt, type ConfigurationAt, type LeaderLogState } from '../state.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { existedAtJoin } from '../../joining.ts';
+import { memberIdsIn } from '../configuration.ts';
+import type { Configuration } from '../entry.ts';
+import { termAt } from '../log.ts';
+import { configurationAt, type ConfigurationAt, type LeaderLogState } from '../state.ts';
 
 /** Decides when a node emits `removed`. */
 export class RemovalWatch {

@@ -1,12 +1,12 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { trySend } from '../../../../base/core/transport.js';
-import { advisedPayloadBytes } from '../../../../io/driver/group.js';
-import { entryBytes } from '../entry.js';
-import { entryAt, firstIndexInMemory, termAt } from '../log.js';
-import type { AppendEntries, LeaderLogMessage } from '../messages.js';
-import { decodeEntry } from '../record-codec.js';
-import type { LeaderLogState } from '../state.js';
-import type { ResolvedNodeOptions } from './options.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { trySend } from '../../../../base/core/transport.ts';
+import { advisedPayloadBytes } from '../../../../io/driver/group.ts';
+import { entryBytes } from '../entry.ts';
+import { entryAt, firstIndexInMemory, termAt } from '../log.ts';
+import type { AppendEntries, LeaderLogMessage } from '../messages.ts';
+import { decodeEntry } from '../record-codec.ts';
+import type { LeaderLogState } from '../state.ts';
+import type { ResolvedNodeOptions } from './options.ts';
 
 /**
  * Resends one entry that a follower already has, as a spot check for diverged logs.

@@ -1,13 +1,13 @@
-import { divergedError } from '../../../log/log-errors.js';
-import { snapshotConflicts, extendHistory, type TermHistory } from '../../history.js';
-import { CheckpointReader, IncomingSnapshot } from '../checkpoints.js';
-import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
-import { highestKnownCommit } from '../commit-marker.js';
-import type { Configuration } from '../entry.js';
-import { termAt } from '../log.js';
-import { snapshotHeader } from '../record-codec.js';
-import type { LeaderLogState, SnapshotHeader } from '../state.js';
-import type { ResolvedNodeOptions } from './options.js';
+import { divergedError } from '../../../log/log-errors.ts';
+import { snapshotConflicts, extendHistory, type TermHistory } from '../../history.ts';
+import { CheckpointReader, IncomingSnapshot } from '../checkpoints.ts';
+import type { LeaderLogCommand, LeaderLogOutput } from '../commands.ts';
+import { highestKnownCommit } from '../commit-marker.ts';
+import type { Configuration } from '../entry.ts';
+import { termAt } from '../log.ts';
+import { snapshotHeader } from '../record-codec.ts';
+import type { LeaderLogState, SnapshotHeader } from '../state.ts';
+import type { ResolvedNodeOptions } from './options.ts';
 
 /** The parts of the node that {@link SnapshotTransfers} uses. */
 export interface SnapshotHost {

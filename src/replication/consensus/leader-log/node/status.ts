@@ -1,12 +1,12 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { isQuorum } from '../../../../base/quorum/decide.js';
-import type { HostStatus } from '../../../log/log-host.js';
-import type { ProtocolDiagnostics } from '../../../log/problems.js';
-import type { LogNodeStatus } from '../../../log/replicated-log.js';
-import { introductionsNeeded } from '../admission.js';
-import { isJoint, memberIdsIn, membersIn, quorumIn, voterIdsIn } from '../configuration.js';
-import { currentConfiguration, type PeerState, type LeaderLogState } from '../state.js';
-import { oversizedIndexOf } from '../too-large.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { isQuorum } from '../../../../base/quorum/decide.ts';
+import type { HostStatus } from '../../../log/log-host.ts';
+import type { ProtocolDiagnostics } from '../../../log/problems.ts';
+import type { LogNodeStatus } from '../../../log/replicated-log.ts';
+import { introductionsNeeded } from '../admission.ts';
+import { isJoint, memberIdsIn, membersIn, quorumIn, voterIdsIn } from '../configuration.ts';
+import { currentConfiguration, type PeerState, type LeaderLogState } from '../state.ts';
+import { oversizedIndexOf } from '../too-large.ts';
 
 /** The status of a node at the time of the call. Plain data, suitable for a status page or metrics. */
 export interface LeaderLogStatus<Role extends string = string> extends LogNodeStatus {

@@ -2,9 +2,9 @@
  * Keeps tasks in the order in which they were added. The task queue's index is sorted by due time, so tasks that are
  * due in the same millisecond also get a rank.
  */
-import { evictOldest } from '../../../../base/collections/evict.js';
-import { sharedWeakMap } from '../../../../base/core/copies.js';
-import type { CoordinationStore } from '../../store.js';
+import { evictOldest } from '../../../../base/collections/evict.ts';
+import { sharedWeakMap } from '../../../../base/core/copies.ts';
+import type { CoordinationStore } from '../../store.ts';
 
 /** A task's position in the due-time index. */
 export interface TaskPosition {

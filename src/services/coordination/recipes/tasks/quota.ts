@@ -1,7 +1,7 @@
-import { OverloadedError } from '../../../../base/core/errors.js';
-import { unlessAborted } from '../../../../base/waiting/index.js';
-import { retryCall } from '../../waits.js';
-import type { TaskTable } from './table.js';
+import { OverloadedError } from '../../../../base/core/errors.ts';
+import { unlessAborted } from '../../../../base/waiting/index.ts';
+import { retryCall } from '../../waits.ts';
+import type { TaskTable } from './table.ts';
 
 /** How many tasks a process adds before it first counts the queue. */
 const ADDS_BEFORE_FIRST_COUNT = 100;

@@ -1,9 +1,9 @@
-import { MalformedError, QuorateError } from '../../../../base/core/errors.js';
-import { isCount } from '../../../../base/core/parsing.js';
-import { byteLength } from '../../../../base/core/utf8.js';
-import type { Entry } from '../../entry.js';
-import type { CoordinationStore } from '../../store.js';
-import { parseObject } from '../json.js';
+import { MalformedError, QuorateError } from '../../../../base/core/errors.ts';
+import { isCount } from '../../../../base/core/parsing.ts';
+import { byteLength } from '../../../../base/core/utf8.ts';
+import type { Entry } from '../../entry.ts';
+import type { CoordinationStore } from '../../store.ts';
+import { parseObject } from '../json.ts';
 
 const STATES: readonly TaskState[] = ['waiting', 'running', 'split', 'done', 'failed'];
 

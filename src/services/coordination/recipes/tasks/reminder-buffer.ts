@@ -2,8 +2,8 @@
  * Prefetches due reminders for a task worker. A reminder is an entry in the task queue's due-time index. It tells
  * workers either to start a task, or to perform maintenance on it, such as checking that its worker is alive.
  */
-import type { Reminder, TaskTable } from './table.js';
-import { TASKS_PER_MS } from './positions.js';
+import type { Reminder, TaskTable } from './table.ts';
+import { TASKS_PER_MS } from './positions.ts';
 
 /**
  * The maximum number of reminders to prefetch. A read also fetches one reminder per free task slot, and any others that

@@ -3,16 +3,16 @@
  * due-time index that tells workers when to start or check a task. A task can be split into parts (subtasks), and
  * `partsOver` counts the leading parts that have finished.
  */
-import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
-import { asOneCall } from '../../../../base/core/outcome.js';
-import { reasonOf } from '../../../../base/core/reason.js';
-import type { Report } from '../../../../base/core/report.js';
-import { observeRetry } from '../../../../base/waiting/index.js';
-import { decideRetry, type RetryDecision } from '../../../../base/waiting/retry-decision.js';
-import { nullOnError } from '../../../../io/client/errors.js';
-import { checkValue } from '../../checks.js';
-import { isFinished, isPartOf, type TaskRecord } from './record.js';
-import type { Reminder, StoredTask, TaskTable } from './table.js';
+import { isQuorateError, QuorateError } from '../../../../base/core/errors.ts';
+import { asOneCall } from '../../../../base/core/outcome.ts';
+import { reasonOf } from '../../../../base/core/reason.ts';
+import type { Report } from '../../../../base/core/report.ts';
+import { observeRetry } from '../../../../base/waiting/index.ts';
+import { decideRetry, type RetryDecision } from '../../../../base/waiting/retry-decision.ts';
+import { nullOnError } from '../../../../io/client/errors.ts';
+import { checkValue } from '../../checks.ts';
+import { isFinished, isPartOf, type TaskRecord } from './record.ts';
+import type { Reminder, StoredTask, TaskTable } from './table.ts';
 
 /** Identifies a failed attempt of a task. */
 export interface TaskFailure {

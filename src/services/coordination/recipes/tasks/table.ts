@@ -2,21 +2,21 @@
  * The storage layer of the task queue. Under the queue's prefix, `tasks/` holds the tasks, `due/` an index by due time,
  * `workers/` the live workers, and `late/` and `failed/` the markers of overdue and failed tasks.
  */
-import { wallForDueTimes } from '../../../../base/clock/due-time.js';
-import { isQuorateError } from '../../../../base/core/errors.js';
-import type { Report } from '../../../../base/core/report.js';
-import { tryOrUndefined } from '../../../../base/core/callback-results.js';
-import { asOneCall, type TrackWrite } from '../../../../base/core/outcome.js';
-import { nullOnError } from '../../../../io/client/errors.js';
-import { logOf, reportUnlessOutage } from '../../background.js';
-import { checkName, checkValue } from '../../checks.js';
-import { countKeys } from '../../create-store.js';
-import type { Entry } from '../../entry.js';
-import type { CoordinationStore, Guard, ListOptions } from '../../store.js';
-import { retryCall } from '../../waits.js';
-import type { JsonOwner } from '../json.js';
-import { checkTaskSize, parseRecord, type TaskRecord } from './record.js';
-import { PositionAllocator } from './positions.js';
+import { wallForDueTimes } from '../../../../base/clock/due-time.ts';
+import { isQuorateError } from '../../../../base/core/errors.ts';
+import type { Report } from '../../../../base/core/report.ts';
+import { tryOrUndefined } from '../../../../base/core/callback-results.ts';
+import { asOneCall, type TrackWrite } from '../../../../base/core/outcome.ts';
+import { nullOnError } from '../../../../io/client/errors.ts';
+import { logOf, reportUnlessOutage } from '../../background.ts';
+import { checkName, checkValue } from '../../checks.ts';
+import { countKeys } from '../../create-store.ts';
+import type { Entry } from '../../entry.ts';
+import type { CoordinationStore, Guard, ListOptions } from '../../store.ts';
+import { retryCall } from '../../waits.ts';
+import type { JsonOwner } from '../json.ts';
+import { checkTaskSize, parseRecord, type TaskRecord } from './record.ts';
+import { PositionAllocator } from './positions.ts';
 
 /** A task with the revision at which it was read or written. */
 export interface StoredTask {

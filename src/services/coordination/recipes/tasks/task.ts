@@ -1,19 +1,19 @@
-import { QuorateError } from '../../../../base/core/errors.js';
-import { asInterruption, asRefusal, throwIfInterrupted } from '../../../../base/core/interruption.js';
-import { checkList, checkNumber } from '../../../../base/core/options.js';
-import { asOneCall } from '../../../../base/core/outcome.js';
-import { linkAbort } from '../../../../base/waiting/index.js';
-import { checkSession } from '../../checks.js';
-import { notHeldError } from '../../errors.js';
-import type { Session } from '../../session.js';
-import type { Guard } from '../../store.js';
-import { retryCall } from '../../waits.js';
-import type { Fenced } from '../fence.js';
-import { tokenIssuerOf } from '../grant.js';
-import { toJson } from '../json.js';
-import type { TaskRecord } from './record.js';
-import { partId, type TaskRules } from './rules.js';
-import type { StoredTask, TaskTable } from './table.js';
+import { QuorateError } from '../../../../base/core/errors.ts';
+import { asInterruption, asRefusal, throwIfInterrupted } from '../../../../base/core/interruption.ts';
+import { checkList, checkNumber } from '../../../../base/core/options.ts';
+import { asOneCall } from '../../../../base/core/outcome.ts';
+import { linkAbort } from '../../../../base/waiting/index.ts';
+import { checkSession } from '../../checks.ts';
+import { notHeldError } from '../../errors.ts';
+import type { Session } from '../../session.ts';
+import type { Guard } from '../../store.ts';
+import { retryCall } from '../../waits.ts';
+import type { Fenced } from '../fence.ts';
+import { tokenIssuerOf } from '../grant.ts';
+import { toJson } from '../json.ts';
+import type { TaskRecord } from './record.ts';
+import { partId, type TaskRules } from './rules.ts';
+import type { StoredTask, TaskTable } from './table.ts';
 
 /**
  * A running task, as its handler sees it. `JSON.stringify` writes the fields that a `Fence` checks: `engine` and

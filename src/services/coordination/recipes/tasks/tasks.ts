@@ -1,22 +1,22 @@
-import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
-import { checkHandler } from '../../../../base/core/callback-results.js';
-import { createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../../base/core/report.js';
-import { systemRandom } from '../../../../base/core/system.js';
-import { checkSignal, deferred, holdProcessUntil } from '../../../../base/waiting/index.js';
-import { outsideTrace } from '../../../../io/requests/traced.js';
-import type { CallOptions } from '../../../../io/requests/call-options.js';
-import { logOf, randomOf, createStoreReporter } from '../../background.js';
-import { requireFencing } from '../../checks.js';
-import type { CoordinationStore, ListOptions } from '../../store.js';
-import { retryCall, signalOf } from '../../waits.js';
-import { toJson } from '../json.js';
-import type { TaskRecord, TaskState } from './record.js';
-import { TaskQuota } from './quota.js';
-import { TaskRules, type TaskFailure } from './rules.js';
-import { TaskTable } from './table.js';
-import type { Task } from './task.js';
-import { TaskWorker } from './worker.js';
+import { InvalidOptionError } from '../../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
+import { checkHandler } from '../../../../base/core/callback-results.ts';
+import { createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../../base/core/report.ts';
+import { systemRandom } from '../../../../base/core/system.ts';
+import { checkSignal, deferred, holdProcessUntil } from '../../../../base/waiting/index.ts';
+import { outsideTrace } from '../../../../io/requests/traced.ts';
+import type { CallOptions } from '../../../../io/requests/call-options.ts';
+import { logOf, randomOf, createStoreReporter } from '../../background.ts';
+import { requireFencing } from '../../checks.ts';
+import type { CoordinationStore, ListOptions } from '../../store.ts';
+import { retryCall, signalOf } from '../../waits.ts';
+import { toJson } from '../json.ts';
+import type { TaskRecord, TaskState } from './record.ts';
+import { TaskQuota } from './quota.ts';
+import { TaskRules, type TaskFailure } from './rules.ts';
+import { TaskTable } from './table.ts';
+import type { Task } from './task.ts';
+import { TaskWorker } from './worker.ts';
 
 /** Options of {@link Tasks}. */
 export interface TasksOptions extends LogOptions {

@@ -2,9 +2,9 @@
  * The worker loop of the task queue. It reads due reminders (entries of the queue's due-time index), claims their
  * tasks, runs the handler, and stores each result or failure.
  */
-import { isTemporary } from '../../../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
-import type { Report, WarnOnce } from '../../../../base/core/report.js';
+import { isTemporary } from '../../../../base/core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../../../base/core/errors.ts';
+import type { Report, WarnOnce } from '../../../../base/core/report.ts';
 import {
   backOffMs,
   onAbort,
@@ -13,17 +13,17 @@ import {
   waitAtMost,
   WakeablePause,
   observeLease,
-} from '../../../../base/waiting/index.js';
-import { Runner } from '../../../../base/waiting/runner.js';
-import { addWork, DRAIN_MS } from '../../../../base/waiting/work.js';
-import { reportUnlessOutage } from '../../background.js';
-import { holdersOf } from '../../drain.js';
-import { backgroundRetryOptions, retryCall, retryWhenLost } from '../../waits.js';
-import { toJson } from '../json.js';
-import { ReminderBuffer } from './reminder-buffer.js';
-import type { TaskRules } from './rules.js';
-import type { Reminder, StoredTask, TaskTable } from './table.js';
-import { RunningTask, type WorkerIdentity } from './task.js';
+} from '../../../../base/waiting/index.ts';
+import { Runner } from '../../../../base/waiting/runner.ts';
+import { addWork, DRAIN_MS } from '../../../../base/waiting/work.ts';
+import { reportUnlessOutage } from '../../background.ts';
+import { holdersOf } from '../../drain.ts';
+import { backgroundRetryOptions, retryCall, retryWhenLost } from '../../waits.ts';
+import { toJson } from '../json.ts';
+import { ReminderBuffer } from './reminder-buffer.ts';
+import type { TaskRules } from './rules.ts';
+import type { Reminder, StoredTask, TaskTable } from './table.ts';
+import { RunningTask, type WorkerIdentity } from './task.ts';
 
 /** Options of {@link TaskWorker}. */
 export interface TaskWorkerOptions {

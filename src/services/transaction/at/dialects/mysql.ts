@@ -6,16 +6,16 @@
  * and `@quorate_home` is its default database. Triggers add their table to `@quorate_tables`, and set
  * `@quorate_elsewhere` if they log to another database.
  */
-import { QuorateError } from '../../../../base/core/errors.js';
-import { systemRandom } from '../../../../base/core/system.js';
-import { encoder } from '../../../../base/core/utf8.js';
-import { retryTemporary } from '../../../../base/waiting/index.js';
-import { TRANSACTIONAL_ENGINE } from '../../../../io/sql/create.js';
-import { classifySqlError, hasCode, LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
-import type { Query, Row } from '../../../../io/sql/query.js';
-import { statement } from '../../../../io/sql/statement.js';
-import { columnTypes } from '../../../../io/sql/table.js';
-import type { BranchNames } from '../../finish.js';
+import { QuorateError } from '../../../../base/core/errors.ts';
+import { systemRandom } from '../../../../base/core/system.ts';
+import { encoder } from '../../../../base/core/utf8.ts';
+import { retryTemporary } from '../../../../base/waiting/index.ts';
+import { TRANSACTIONAL_ENGINE } from '../../../../io/sql/create.ts';
+import { classifySqlError, hasCode, LOCKED_BY_BRANCH } from '../../../../io/sql/errors.ts';
+import type { Query, Row } from '../../../../io/sql/query.ts';
+import { statement } from '../../../../io/sql/statement.ts';
+import { columnTypes } from '../../../../io/sql/table.ts';
+import type { BranchNames } from '../../finish.ts';
 import {
   ALL_ROWS,
   columnOf,
@@ -29,7 +29,7 @@ import {
   type Side,
   type TouchedTable,
   type TrackedTable,
-} from '../dialect.js';
+} from '../dialect.ts';
 import {
   joinConditions,
   EVENTS,
@@ -39,9 +39,9 @@ import {
   isLockOf,
   joinColumns,
   lockColumns,
-} from '../fragments.js';
-import { inChunks } from '../log.js';
-import { digestOf, LOG, parseName, quoted, SHARE_LOG_ADVICE, tableName, UNRECORDED, type TableName } from '../names.js';
+} from '../fragments.ts';
+import { inChunks } from '../log.ts';
+import { digestOf, LOG, parseName, quoted, SHARE_LOG_ADVICE, tableName, UNRECORDED, type TableName } from '../names.ts';
 
 const select = (query: Query, text: string, ...values: unknown[]) =>
   statement('mysql', `${text} ${ALL_ROWS}`)(query, ...values);

@@ -3,10 +3,10 @@
  * values (images), and the statements that restore rows. Triggers read the running transaction branch from the settings
  * `quorate.transaction` and `quorate.branch`.
  */
-import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
-import type { Query } from '../../../../io/sql/query.js';
-import { statement } from '../../../../io/sql/statement.js';
-import { columnOf, isOurs, isTrue, triggerOf, type Dialect, type TrackedTable } from '../dialect.js';
+import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.ts';
+import type { Query } from '../../../../io/sql/query.ts';
+import { statement } from '../../../../io/sql/statement.ts';
+import { columnOf, isOurs, isTrue, triggerOf, type Dialect, type TrackedTable } from '../dialect.ts';
 import {
   joinConditions,
   createLock,
@@ -16,8 +16,8 @@ import {
   joinColumns,
   lockColumns,
   restoreFromImages,
-} from '../fragments.js';
-import { LOG, MAX_TEXT_LENGTH, parseName, quoted, UNRECORDED, type TableName } from '../names.js';
+} from '../fragments.ts';
+import { LOG, MAX_TEXT_LENGTH, parseName, quoted, UNRECORDED, type TableName } from '../names.ts';
 
 const select = (query: Query, text: string, ...values: unknown[]) => statement('postgres', text)(query, ...values);
 

@@ -3,9 +3,9 @@
  * (images), and the statements that restore rows. SQLite has no session variables, so triggers read the running
  * transaction branch from the `CURRENT_BRANCH` table.
  */
-import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
-import type { Query } from '../../../../io/sql/query.js';
-import { statement } from '../../../../io/sql/statement.js';
+import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.ts';
+import type { Query } from '../../../../io/sql/query.ts';
+import { statement } from '../../../../io/sql/statement.ts';
 import {
   columnOf,
   isOurs,
@@ -16,7 +16,7 @@ import {
   type Dialect,
   type Side,
   type TrackedTable,
-} from '../dialect.js';
+} from '../dialect.ts';
 import {
   joinConditions,
   createLock,
@@ -26,8 +26,8 @@ import {
   joinColumns,
   lockColumns,
   restoreFromImages,
-} from '../fragments.js';
-import { CURRENT_BRANCH, LOG, MAX_SUFFIX_LENGTH, quoted, tableName, UNRECORDED, type TableName } from '../names.js';
+} from '../fragments.ts';
+import { CURRENT_BRANCH, LOG, MAX_SUFFIX_LENGTH, quoted, tableName, UNRECORDED, type TableName } from '../names.ts';
 
 const select = (query: Query, text: string, ...values: unknown[]) => statement('sqlite', text)(query, ...values);
 

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { Role } from '../looping-machine.js';
-import type { CommitDecision } from '../participant.js';
-import type { CommitCommand } from '../protocol.js';
-import type { ResolvedThreePhaseOptions } from './options.js';
-import type { ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState } from './state.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { Role } from '../looping-machine.ts';
+import type { CommitDecision } from '../participant.ts';
+import type { CommitCommand } from '../protocol.ts';
+import type { ResolvedThreePhaseOptions } from './options.ts';
+import type { ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState } from './state.ts';
 
 /**
  * The coordinator of three-phase commit. It persists nothing, because the participants can end a transaction without

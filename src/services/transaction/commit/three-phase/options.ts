@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { majoritySize } from '../../../../base/quorum/majority.js';
-import { resolveRoundOptions, type RoundOptions } from '../looping-machine.js';
-import { MAX_PARTICIPANTS } from '../names.js';
+import { InvalidOptionError } from '../../../../base/core/errors.ts';
+import { majoritySize } from '../../../../base/quorum/majority.ts';
+import { resolveRoundOptions, type RoundOptions } from '../looping-machine.ts';
+import { MAX_PARTICIPANTS } from '../names.ts';
 
 /** How many participants are needed to commit, and how many to abort. */
 export interface CommitQuorums {

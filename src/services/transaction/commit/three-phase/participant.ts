@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { Role } from '../looping-machine.js';
-import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
-import type { Attempt } from '../two-phase/messages.js';
-import type { ResolvedThreePhaseOptions } from './options.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { Role } from '../looping-machine.ts';
+import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.ts';
+import type { Attempt } from '../two-phase/messages.ts';
+import type { ResolvedThreePhaseOptions } from './options.ts';
 import {
   forget,
   isDecided,
@@ -13,7 +13,7 @@ import {
   type ThreePhaseMessage,
   type ThreePhaseRecord,
   type ThreePhaseState,
-} from './state.js';
+} from './state.ts';
 
 /**
  * A participant of three-phase commit with quorums (Skeen 1982). When the coordinator is silent, each participant may

@@ -1,12 +1,12 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { checkOptionKeys } from '../../../../base/core/options.js';
-import { count, parseKind, type ParsersByType } from '../../../../replication/consensus/fields.js';
-import { LoopingMachine, resolveRoundOptions } from '../looping-machine.js';
-import { decision, oneOf, participants, transaction, withOptional, type WithoutOptionalFields } from '../names.js';
-import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
-import { ThreePhaseCoordinator } from './coordinator.js';
-import { resolveThreePhaseOptions, type ResolvedThreePhaseOptions, type ThreePhaseOptions } from './options.js';
-import { ThreePhaseParticipant } from './participant.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { checkOptionKeys } from '../../../../base/core/options.ts';
+import { count, parseKind, type ParsersByType } from '../../../../replication/consensus/fields.ts';
+import { LoopingMachine, resolveRoundOptions } from '../looping-machine.ts';
+import { decision, oneOf, participants, transaction, withOptional, type WithoutOptionalFields } from '../names.ts';
+import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.ts';
+import { ThreePhaseCoordinator } from './coordinator.ts';
+import { resolveThreePhaseOptions, type ResolvedThreePhaseOptions, type ThreePhaseOptions } from './options.ts';
+import { ThreePhaseParticipant } from './participant.ts';
 import {
   initialThreePhaseState,
   isDecided,
@@ -17,7 +17,7 @@ import {
   type ThreePhaseMessage,
   type ThreePhaseRecord,
   type ThreePhaseState,
-} from './state.js';
+} from './state.ts';
 
 /** What {@link threePhaseCommit} returns. */
 export type ThreePhaseCommit = CommitProtocol<ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState>;

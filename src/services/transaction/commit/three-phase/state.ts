@@ -2,11 +2,11 @@
  * The messages, journal records and node state of three-phase commit. A node tracks the transactions that it
  * coordinates (`coordinated`) separately from those in which it is a participant (`joined`).
  */
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { outcomeOf, recordOutcome } from '../outcomes.js';
-import type { CommitDecision } from '../participant.js';
-import { historyEntries, type CommitHistory } from '../commit-history.js';
-import type { Attempt } from '../two-phase/messages.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { outcomeOf, recordOutcome } from '../outcomes.ts';
+import type { CommitDecision } from '../participant.ts';
+import { historyEntries, type CommitHistory } from '../commit-history.ts';
+import type { Attempt } from '../two-phase/messages.ts';
 
 /**
  * A participant's phase. `preparing`: its resource has not voted. `prepared`: it has voted yes. `pre-committed`,

@@ -1,11 +1,11 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { Role } from '../looping-machine.js';
-import { recordWitnessed } from '../outcomes.js';
-import type { CommitDecision } from '../participant.js';
-import type { CommitCommand } from '../protocol.js';
-import { identityRecord, isOfAnotherJournal, embedJournalId, USED_LOG_RECORD } from './identity.js';
-import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
-import type { ResolvedTwoPhaseOptions } from './options.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { Role } from '../looping-machine.ts';
+import { recordWitnessed } from '../outcomes.ts';
+import type { CommitDecision } from '../participant.ts';
+import type { CommitCommand } from '../protocol.ts';
+import { identityRecord, isOfAnotherJournal, embedJournalId, USED_LOG_RECORD } from './identity.ts';
+import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.ts';
+import type { ResolvedTwoPhaseOptions } from './options.ts';
 import {
   committedAttempt,
   committingEntry,
@@ -14,7 +14,7 @@ import {
   twoPhaseOutcome,
   type TwoPhaseCoordinatorEntry,
   type TwoPhaseState,
-} from './state.js';
+} from './state.ts';
 
 /**
  * The coordinator of two-phase commit with presumed abort (Mohan, Lindsay, Obermarck 1986). It persists only commit

@@ -1,4 +1,4 @@
-import type { TwoPhaseRecord } from './messages.js';
+import type { TwoPhaseRecord } from './messages.ts';
 
 /*
  * A coordinator presumes that an unknown transaction was aborted, which may be wrong if it has lost its journal. To

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.ts';
 
 /**
  * One attempt to commit a transaction. A coordinator that was restarted may be asked for the same transaction again.

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { checkMethods } from '../../../../io/driver/check-methods.js';
-import { resolveRoundOptions, type RoundOptions } from '../looping-machine.js';
-import { checkNodeIds } from '../names.js';
-import type { DecisionLog } from '../protocol.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { checkMethods } from '../../../../io/driver/check-methods.ts';
+import { resolveRoundOptions, type RoundOptions } from '../looping-machine.ts';
+import { checkNodeIds } from '../names.ts';
+import type { DecisionLog } from '../protocol.ts';
 
 /** Options of two-phase commit. */
 export interface TwoPhaseOptions {

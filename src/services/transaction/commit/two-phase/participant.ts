@@ -1,17 +1,17 @@
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { Role } from '../looping-machine.js';
-import { outcomeOf, recordWitnessed } from '../outcomes.js';
-import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
-import { hasJournalId } from './identity.js';
-import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
-import type { ResolvedTwoPhaseOptions } from './options.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { Role } from '../looping-machine.ts';
+import { outcomeOf, recordWitnessed } from '../outcomes.ts';
+import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.ts';
+import { hasJournalId } from './identity.ts';
+import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.ts';
+import type { ResolvedTwoPhaseOptions } from './options.ts';
 import {
   participantEntry,
   mayBeInLog,
   twoPhaseOutcome,
   type TwoPhaseParticipantEntry,
   type TwoPhaseState,
-} from './state.js';
+} from './state.ts';
 
 /**
  * The maximum number of transactions in one `settle` message, which asks the coordinator which of them can be

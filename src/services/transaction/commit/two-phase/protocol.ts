@@ -2,9 +2,9 @@
  * Assembles two-phase commit: the parsers for its messages and journal records, and the state machine that routes
  * messages to the coordinator and participant roles.
  */
-import type { Input } from '../../../../base/core/machine.js';
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { checkOptionKeys } from '../../../../base/core/options.js';
+import type { Input } from '../../../../base/core/machine.ts';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { checkOptionKeys } from '../../../../base/core/options.ts';
 import {
   count,
   nodeId,
@@ -13,8 +13,8 @@ import {
   bool,
   type ParsersByType,
   type Parse,
-} from '../../../../replication/consensus/fields.js';
-import { LoopingMachine } from '../looping-machine.js';
+} from '../../../../replication/consensus/fields.ts';
+import { LoopingMachine } from '../looping-machine.ts';
 import {
   decision,
   heuristic,
@@ -24,20 +24,20 @@ import {
   vote,
   withOptional,
   type WithoutOptionalFields,
-} from '../names.js';
-import { statusOf, type CommitCommand, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
-import { TwoPhaseCoordinator } from './coordinator.js';
-import { hasJournalId } from './identity.js';
-import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
-import { resolveTwoPhaseOptions, type ResolvedTwoPhaseOptions, type TwoPhaseOptions } from './options.js';
-import { MAX_SETTLED, TwoPhaseParticipant } from './participant.js';
+} from '../names.ts';
+import { statusOf, type CommitCommand, type CommitProtocol, type WaitingTransaction } from '../protocol.ts';
+import { TwoPhaseCoordinator } from './coordinator.ts';
+import { hasJournalId } from './identity.ts';
+import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.ts';
+import { resolveTwoPhaseOptions, type ResolvedTwoPhaseOptions, type TwoPhaseOptions } from './options.ts';
+import { MAX_SETTLED, TwoPhaseParticipant } from './participant.ts';
 import {
   initialTwoPhaseState,
   recordsOfTwoPhase,
   replayTwoPhase,
   twoPhaseOutcome,
   type TwoPhaseState,
-} from './state.js';
+} from './state.ts';
 
 const transactions: Parse<string[]> = (value) => parseList(value, transaction, MAX_SETTLED);
 const outcome = /* @__PURE__ */ oneOf('committed', 'pending', 'unknown');

@@ -1,10 +1,10 @@
 /** The state of a two-phase commit node, and its conversion to and from journal records. */
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { emptyHistory, findInHistory, historyEntries, addToHistory, type CommitHistory } from '../commit-history.js';
-import { outcomeOf, recordWitnessed } from '../outcomes.js';
-import type { CommitDecision } from '../participant.js';
-import { identityRecord, hasJournalId, USED_LOG_RECORD } from './identity.js';
-import type { Attempt, TwoPhaseRecord } from './messages.js';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { emptyHistory, findInHistory, historyEntries, addToHistory, type CommitHistory } from '../commit-history.ts';
+import { outcomeOf, recordWitnessed } from '../outcomes.ts';
+import type { CommitDecision } from '../participant.ts';
+import { identityRecord, hasJournalId, USED_LOG_RECORD } from './identity.ts';
+import type { Attempt, TwoPhaseRecord } from './messages.ts';
 
 /** A transaction that a node coordinates. */
 export interface TwoPhaseCoordinatorEntry {

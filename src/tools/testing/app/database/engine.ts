@@ -2,27 +2,27 @@
  * Builds the SQL engine (store, jobs, streams, sagas and rate limits) of one simulated process, on the in-process
  * database that all processes of a test share.
  */
-import type { Cancel } from '../../../../base/core/clock.js';
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { pickOptions } from '../../../../base/core/options.js';
-import { Database, type SqlConnection } from '../../../../io/sql/database.js';
-import { qualifierIn } from '../../../../io/sql/locate.js';
-import { registerPool } from '../../../../io/sql/pools.js';
-import type { Connections } from '../../../../io/sql/table-access.js';
-import { COMMON_KEYS, type AppEngine } from '../../../../services/app/app.js';
-import { createEngineCloser } from '../../../../services/app/closer.js';
-import { appTableNames } from '../../../../services/app/node/location.js';
-import type { AppOptions } from '../../../../services/app/node/options.js';
-import { sqlStoreOn } from '../../../../services/coordination/sql/sql-store.js';
-import { LINK_KEYS } from '../../../../services/engine-client/link.js';
-import { SqlJobs } from '../../../../services/jobs/sql/sql-jobs.js';
-import { SqlStreams } from '../../../../services/stream/sql/sql-streams.js';
-import { TransactionTable } from '../../../../services/transaction/store/table.js';
-import { SqlRateLimiter } from '../../../../traffic/resilience/fleet/sql-rate-limiter.js';
-import { createAppSettings } from '../apps.js';
-import type { SimulatedProcess } from '../process.js';
-import { TestConnection, TestPool } from './pool.js';
-import type { SharedSession } from './session.js';
+import type { Cancel } from '../../../../base/core/clock.ts';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { pickOptions } from '../../../../base/core/options.ts';
+import { Database, type SqlConnection } from '../../../../io/sql/database.ts';
+import { qualifierIn } from '../../../../io/sql/locate.ts';
+import { registerPool } from '../../../../io/sql/pools.ts';
+import type { Connections } from '../../../../io/sql/table-access.ts';
+import { COMMON_KEYS, type AppEngine } from '../../../../services/app/app.ts';
+import { createEngineCloser } from '../../../../services/app/closer.ts';
+import { appTableNames } from '../../../../services/app/node/location.ts';
+import type { AppOptions } from '../../../../services/app/node/options.ts';
+import { sqlStoreOn } from '../../../../services/coordination/sql/sql-store.ts';
+import { LINK_KEYS } from '../../../../services/engine-client/link.ts';
+import { SqlJobs } from '../../../../services/jobs/sql/sql-jobs.ts';
+import { SqlStreams } from '../../../../services/stream/sql/sql-streams.ts';
+import { TransactionTable } from '../../../../services/transaction/store/table.ts';
+import { SqlRateLimiter } from '../../../../traffic/resilience/fleet/sql-rate-limiter.ts';
+import { createAppSettings } from '../apps.ts';
+import type { SimulatedProcess } from '../process.ts';
+import { TestConnection, TestPool } from './pool.ts';
+import type { SharedSession } from './session.ts';
 
 /** The connection pool and SQL engine of one simulated process or client. */
 export interface ProcessDatabase {

@@ -2,18 +2,18 @@
  * Prepares the user's in-process database for a simulated test app, and restores its data afterwards, so that every run
  * starts with the same rows.
  */
-import type { Cancel } from '../../../../base/core/clock.js';
-import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { Database } from '../../../../io/sql/database.js';
-import { loadPg } from '../../../../services/app/node/databases.js';
-import { parseDatabaseLocation } from '../../../../services/app/node/location.js';
-import { openOnDatabase } from '../../../../services/app/node/sql.js';
-import type { AppWorld } from '../world.js';
-import { selectText, type Backend } from './backend.js';
-import { PgliteBackend } from './pglite.js';
-import { SharedSession } from './session.js';
-import { SqliteBackend } from './sqlite.js';
-import type { PgliteHandle, TestSqliteHandle } from './types.js';
+import type { Cancel } from '../../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../../base/core/errors.ts';
+import { Database } from '../../../../io/sql/database.ts';
+import { loadPg } from '../../../../services/app/node/databases.ts';
+import { parseDatabaseLocation } from '../../../../services/app/node/location.ts';
+import { openOnDatabase } from '../../../../services/app/node/sql.ts';
+import type { AppWorld } from '../world.ts';
+import { selectText, type Backend } from './backend.ts';
+import { PgliteBackend } from './pglite.ts';
+import { SharedSession } from './session.ts';
+import { SqliteBackend } from './sqlite.ts';
+import type { PgliteHandle, TestSqliteHandle } from './types.ts';
 
 const fixtures = new WeakMap<object, DatabaseFixture>();
 

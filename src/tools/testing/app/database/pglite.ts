@@ -6,12 +6,12 @@
  * ErrorResponse.
  */
 import nodeCrypto from 'node:crypto';
-import type { Cancel } from '../../../../base/core/clock.js';
-import type { loadPg } from '../../../../services/app/node/databases.js';
-import { Replacements } from '../replace.js';
-import { selectText, type Backend, type Statement, type StatementResult, type TypeParsers } from './backend.js';
-import type { PgliteHandle } from './types.js';
-import { decodeErrorFields, executeMessages, decodeFields, message, splitMessages, decodeValues } from './wire.js';
+import type { Cancel } from '../../../../base/core/clock.ts';
+import type { loadPg } from '../../../../services/app/node/databases.ts';
+import { Replacements } from '../replace.ts';
+import { selectText, type Backend, type Statement, type StatementResult, type TypeParsers } from './backend.ts';
+import type { PgliteHandle } from './types.ts';
+import { decodeErrorFields, executeMessages, decodeFields, message, splitMessages, decodeValues } from './wire.ts';
 
 type Pg = Awaited<ReturnType<typeof loadPg>>;
 

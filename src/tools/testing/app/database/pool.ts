@@ -3,15 +3,15 @@
  * where the test can crash or freeze the process, or make the statement fail.
  */
 import { EventEmitter } from 'node:events';
-import { ClosedError, InvalidOptionError } from '../../../../base/core/errors.js';
-import type { NodeId } from '../../../../base/core/node-id.js';
-import { sleepInBackground } from '../../../../base/waiting/index.js';
-import type { FaultPoint, PointFault } from '../fault-points.js';
-import { captureStack, type Origin } from '../origin.js';
-import { processes, type SimulatedProcess } from '../process.js';
-import type { Statement, StatementResult } from './backend.js';
-import { classify, signatureOf, type StatementKind } from './classify.js';
-import type { SharedSession } from './session.js';
+import { ClosedError, InvalidOptionError } from '../../../../base/core/errors.ts';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { sleepInBackground } from '../../../../base/waiting/index.ts';
+import type { FaultPoint, PointFault } from '../fault-points.ts';
+import { captureStack, type Origin } from '../origin.ts';
+import { processes, type SimulatedProcess } from '../process.ts';
+import type { Statement, StatementResult } from './backend.ts';
+import { classify, signatureOf, type StatementKind } from './classify.ts';
+import type { SharedSession } from './session.ts';
 
 /** An isolated process retries its connection to the database every `RETRY_MS`, for up to `CONNECT_TIMEOUT_MS`. */
 const [RETRY_MS, CONNECT_TIMEOUT_MS] = [250, 60_000];

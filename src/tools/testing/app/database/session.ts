@@ -4,20 +4,20 @@
  * A real server would serve other connections during a slow transaction, but here they must queue. So that this
  * artificial wait does not expire timeouts and leases, the library's clock (`protocolClock`) is paused for most of it.
  */
-import type { Cancel } from '../../../../base/core/clock.js';
-import { ClosedError, QuorateError } from '../../../../base/core/errors.js';
-import type { NodeId } from '../../../../base/core/node-id.js';
-import type { Listen } from '../../../../io/sql/listen.js';
-import { qualifierIn } from '../../../../io/sql/locate.js';
-import { appTableNames } from '../../../../services/app/node/location.js';
-import { RUNNING } from '../../../../services/jobs/sql/tables.js';
-import type { SimulatedProcess } from '../process.js';
-import { UNSKIPPED_MS } from '../recovery.js';
-import type { AppWorld } from '../world.js';
-import type { Backend, Statement, StatementResult } from './backend.js';
-import { takesSessionLock } from './classify.js';
-import { connectProcess, type ProcessDatabase } from './engine.js';
-import { SessionSettings } from './settings.js';
+import type { Cancel } from '../../../../base/core/clock.ts';
+import { ClosedError, QuorateError } from '../../../../base/core/errors.ts';
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import type { Listen } from '../../../../io/sql/listen.ts';
+import { qualifierIn } from '../../../../io/sql/locate.ts';
+import { appTableNames } from '../../../../services/app/node/location.ts';
+import { RUNNING } from '../../../../services/jobs/sql/tables.ts';
+import type { SimulatedProcess } from '../process.ts';
+import { UNSKIPPED_MS } from '../recovery.ts';
+import type { AppWorld } from '../world.ts';
+import type { Backend, Statement, StatementResult } from './backend.ts';
+import { takesSessionLock } from './classify.ts';
+import { connectProcess, type ProcessDatabase } from './engine.ts';
+import { SessionSettings } from './settings.ts';
 
 /**
  * While statements wait for the session, the library's clock alternately runs for `RUN_MS` and pauses for `PAUSE_MS`.

@@ -1,6 +1,6 @@
 /** Gives each connection its own session settings of PostgreSQL, although all connections share one session. */
-import type { Backend, Statement } from './backend.js';
-import { stripCommentsAndStrings } from './classify.js';
+import type { Backend, Statement } from './backend.ts';
+import { stripCommentsAndStrings } from './classify.ts';
 
 const SET = /(?:^|;)\s*SET\s+(?:SESSION\s+)?([\w.]+)/gi;
 /**

@@ -2,12 +2,12 @@
  * The SQLite backend of simulated test apps. It rewrites SQL so that date and time functions return the simulated time,
  * and it can snapshot and restore the database.
  */
-import { evictOldest } from '../../../../base/collections/evict.js';
-import type { Cancel } from '../../../../base/core/clock.js';
-import { systemClock } from '../../../../base/core/system.js';
-import { transactionControlOf } from '../../../../io/sql/transaction-state.js';
-import { selectText, type Backend, type Statement, type StatementResult } from './backend.js';
-import type { TestSqliteHandle } from './types.js';
+import { evictOldest } from '../../../../base/collections/evict.ts';
+import type { Cancel } from '../../../../base/core/clock.ts';
+import { systemClock } from '../../../../base/core/system.ts';
+import { transactionControlOf } from '../../../../io/sql/transaction-state.ts';
+import { selectText, type Backend, type Statement, type StatementResult } from './backend.ts';
+import type { TestSqliteHandle } from './types.ts';
 
 /** A prepared statement of libsql, better-sqlite3 or `node:sqlite`. */
 interface Prepared {

@@ -1,7 +1,7 @@
-import type { Database } from '../../../../io/sql/database.js';
-import type { AnyState } from '../../../../replication/state/define.js';
-import type { App, RunningApp } from '../../../../services/app/app.js';
-import type { TestApp, TestAppOptions, TestHost, TestProgram } from '../test-app.js';
+import type { Database } from '../../../../io/sql/database.ts';
+import type { AnyState } from '../../../../replication/state/define.ts';
+import type { App, RunningApp } from '../../../../services/app/app.ts';
+import type { TestApp, TestAppOptions, TestHost, TestProgram } from '../test-app.ts';
 
 /** A `PGlite` from `@electric-sql/pglite`. */
 export interface PgliteHandle {

@@ -1,6 +1,6 @@
 /** Encodes statements and decodes responses in PostgreSQL's wire protocol, with the conversions of `pg`. */
 import { isDate } from 'node:util/types';
-import type { StatementResult } from './backend.js';
+import type { StatementResult } from './backend.ts';
 
 function encodeUint(value: number, size: number): Buffer {
   const bytes = Buffer.allocUnsafe(size);

@@ -1,10 +1,10 @@
-import type { Clock } from '../../../../base/core/clock.js';
-import { checkNumber } from '../../../../base/core/options.js';
-import { checkClock, systemRandomId } from '../../../../base/core/system.js';
-import type { StreamEngine } from '../../../../services/stream/engine.js';
-import { skippableCase, skipUnless, type ConformanceCase } from '../case.js';
-import { StreamFixture, type StreamTest } from './fixture.js';
-import { groupCases } from './groups.js';
+import type { Clock } from '../../../../base/core/clock.ts';
+import { checkNumber } from '../../../../base/core/options.ts';
+import { checkClock, systemRandomId } from '../../../../base/core/system.ts';
+import type { StreamEngine } from '../../../../services/stream/engine.ts';
+import { skippableCase, skipUnless, type ConformanceCase } from '../case.ts';
+import { StreamFixture, type StreamTest } from './fixture.ts';
+import { groupCases } from './groups.ts';
 import {
   byteCases,
   offsetAndIdCases,
@@ -15,9 +15,9 @@ import {
   retentionCases,
   sizeCases,
   streamCases,
-} from './log.js';
-import { partitionCases, removalCases } from './partitions.js';
-import { keyCases, repeatedAppendCases, versionCases } from './versions.js';
+} from './log.ts';
+import { partitionCases, removalCases } from './partitions.ts';
+import { keyCases, repeatedAppendCases, versionCases } from './versions.ts';
 
 /** The storage that all engines of one case share. It may hold other streams. */
 export interface StreamEnginePlace {

@@ -1,8 +1,8 @@
 /** The fixture and helpers that the conformance cases for stream engines share. */
-import type { Clock } from '../../../../base/core/clock.js';
-import { sleep } from '../../../../base/waiting/index.js';
-import type * as Engine from '../../../../services/stream/engine.js';
-import { assert, assertEqual, type ConformanceCase } from '../case.js';
+import type { Clock } from '../../../../base/core/clock.ts';
+import { sleep } from '../../../../base/waiting/index.ts';
+import type * as Engine from '../../../../services/stream/engine.ts';
+import { assert, assertEqual, type ConformanceCase } from '../case.ts';
 
 /**
  * Creates a conformance case from a function that receives a fixture. The case is skipped if the engine lacks the

@@ -3,10 +3,10 @@
  * `fixture.other` is a second engine on the same storage. Only engines with the capability `administers` can remove
  * groups.
  */
-import { sleepInBackground } from '../../../../base/waiting/index.js';
-import type { Assignment, StreamEngine, StreamInfo } from '../../../../services/stream/engine.js';
-import { assert, rejects, assertEqual, described, type ConformanceCase } from '../case.js';
-import type { StreamFixture, StreamTest } from './fixture.js';
+import { sleepInBackground } from '../../../../base/waiting/index.ts';
+import type { Assignment, StreamEngine, StreamInfo } from '../../../../services/stream/engine.ts';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from '../case.ts';
+import type { StreamFixture, StreamTest } from './fixture.ts';
 
 /** Test members of a consumer group, each of which holds its partitions and does nothing else. */
 class GroupMembers {

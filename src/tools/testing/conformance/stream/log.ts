@@ -3,9 +3,9 @@
  * same storage. A string after a case's body names the capability that it requires: `administers` means that the engine
  * manages retention and deletion, and `wakes` that it notifies other engines of appends.
  */
-import { MAX_PAGE_BYTES, recordBytes, type StreamInfo } from '../../../../services/stream/engine.js';
-import { assert, rejects, assertEqual, skipUnless, described, type ConformanceCase } from '../case.js';
-import { dataOfSize, idsOf, numberedIds, createRecords, type StreamFixture, type StreamTest } from './fixture.js';
+import { MAX_PAGE_BYTES, recordBytes, type StreamInfo } from '../../../../services/stream/engine.ts';
+import { assert, rejects, assertEqual, skipUnless, described, type ConformanceCase } from '../case.ts';
+import { dataOfSize, idsOf, numberedIds, createRecords, type StreamFixture, type StreamTest } from './fixture.ts';
 
 /** Strings that an engine might confuse or mangle through collation, escaping or truncation. */
 const ODD_STRINGS = [

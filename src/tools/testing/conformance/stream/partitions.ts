@@ -1,5 +1,5 @@
-import { assertEqual, described, type ConformanceCase } from '../case.js';
-import { idsOf, type StreamTest } from './fixture.js';
+import { assertEqual, described, type ConformanceCase } from '../case.ts';
+import { idsOf, type StreamTest } from './fixture.ts';
 
 /**
  * Conformance cases that read a stream's partitions other than the first. `fixture.other` is a second engine on the

@@ -2,9 +2,9 @@
  * Conformance cases for versioned streams, which number the records of each key. An append can state the key's
  * `expected` version, for optimistic concurrency control. `fixture.other` is a second engine on the same storage.
  */
-import type { StoredRecord, StreamInfo } from '../../../../services/stream/engine.js';
-import { assert, rejects, assertEqual, described, type ConformanceCase } from '../case.js';
-import { dataOfSize, idsOf, numberedIds, createRecords, type StreamFixture, type StreamTest } from './fixture.js';
+import type { StoredRecord, StreamInfo } from '../../../../services/stream/engine.ts';
+import { assert, rejects, assertEqual, described, type ConformanceCase } from '../case.ts';
+import { dataOfSize, idsOf, numberedIds, createRecords, type StreamFixture, type StreamTest } from './fixture.ts';
 
 type VersionTest = (
   name: string,

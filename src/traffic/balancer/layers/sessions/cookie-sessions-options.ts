@@ -1,8 +1,8 @@
-import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
-import { checkToken } from '../../keys/http-request.js';
-import type { Signer } from './cookie-token.js';
-import { checkWhenUnavailable, type WhenUnavailable } from './when-unavailable.js';
+import { InvalidOptionError } from '../../../../base/core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
+import { checkToken } from '../../keys/http-request.ts';
+import type { Signer } from './cookie-token.ts';
+import { checkWhenUnavailable, type WhenUnavailable } from './when-unavailable.ts';
 
 /**
  * Who sets the cookie, as in HAProxy. `insert`: the balancer sets its own cookie. `rewrite`: the application sets the

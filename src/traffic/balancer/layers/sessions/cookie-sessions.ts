@@ -1,23 +1,23 @@
-import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { checkList } from '../../../../base/core/options.js';
-import { numberSource, readFlag } from '../../../../base/core/callback-results.js';
-import { systemClock } from '../../../../base/core/system.js';
-import { checkSignal } from '../../../../base/waiting/index.js';
-import type { WaitOptions } from '../../../resilience/policy.js';
-import type { Balancer, Lease } from '../../balancer.js';
-import { checkBalancer, checkFunction, hasNode } from '../../checks.js';
-import { cookiePairs, fieldValue, type CookiePair, type HttpRequest } from '../../keys/http-request.js';
-import { withView, type PickView } from '../../pick-view.js';
-import { effectiveState } from '../effective-state.js';
-import { queues } from '../server-queue.js';
+import { InvalidOptionError } from '../../../../base/core/errors.ts';
+import { checkList } from '../../../../base/core/options.ts';
+import { numberSource, readFlag } from '../../../../base/core/callback-results.ts';
+import { systemClock } from '../../../../base/core/system.ts';
+import { checkSignal } from '../../../../base/waiting/index.ts';
+import type { WaitOptions } from '../../../resilience/policy.ts';
+import type { Balancer, Lease } from '../../balancer.ts';
+import { checkBalancer, checkFunction, hasNode } from '../../checks.ts';
+import { cookiePairs, fieldValue, type CookiePair, type HttpRequest } from '../../keys/http-request.ts';
+import { withView, type PickView } from '../../pick-view.ts';
+import { effectiveState } from '../effective-state.ts';
+import { queues } from '../server-queue.ts';
 import {
   checkCookieOptions,
   cookieAttributes,
   type CookieMode,
   type CookieSessionsOptions,
-} from './cookie-sessions-options.js';
-import { CookieTokens, nameAsId, ServerIdMap, splitPrefix, withPrefix, type CookieToken } from './cookie-token.js';
-import { pickInPanic, SessionUnavailableError, throwIfFull } from './when-unavailable.js';
+} from './cookie-sessions-options.ts';
+import { CookieTokens, nameAsId, ServerIdMap, splitPrefix, withPrefix, type CookieToken } from './cookie-token.ts';
+import { pickInPanic, SessionUnavailableError, throwIfFull } from './when-unavailable.ts';
 
 /** The server picked for a request, and the cookies to pass on. */
 export interface CookiePick extends Lease {

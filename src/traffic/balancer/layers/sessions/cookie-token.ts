@@ -2,12 +2,12 @@
  * The format of sticky-session cookies. The cookie's value is a token that names the session's server, and may also
  * carry timestamps and a signature.
  */
-import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { warnOnce } from '../../../../base/core/report.js';
-import { ignoreRejection } from '../../../../base/core/callback-results.js';
-import type { Balancer } from '../../balancer.js';
-import { hasNode } from '../../checks.js';
-import type { Member, Members } from '../../members.js';
+import { InvalidOptionError } from '../../../../base/core/errors.ts';
+import { warnOnce } from '../../../../base/core/report.ts';
+import { ignoreRejection } from '../../../../base/core/callback-results.ts';
+import type { Balancer } from '../../balancer.ts';
+import { hasNode } from '../../checks.ts';
+import type { Member, Members } from '../../members.ts';
 
 /** The decoded contents of a sticky-session cookie. */
 export interface CookieToken {

@@ -1,20 +1,20 @@
-import { LinkedMap } from '../../../../base/collections/linked-map.js';
-import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
-import { checkSync, numberSource } from '../../../../base/core/callback-results.js';
-import { systemNow } from '../../../../base/core/system.js';
-import { hashKey32 } from '../../../../base/hashing/key.js';
-import { observeLease, type Balancer, type Lease, type RequestResult } from '../../balancer.js';
-import { checkFunction } from '../../checks.js';
-import { isUp } from '../../reasons.js';
-import { Layer, forbidInside } from '../layer.js';
+import { LinkedMap } from '../../../../base/collections/linked-map.ts';
+import { InvalidOptionError } from '../../../../base/core/errors.ts';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
+import { checkSync, numberSource } from '../../../../base/core/callback-results.ts';
+import { systemNow } from '../../../../base/core/system.ts';
+import { hashKey32 } from '../../../../base/hashing/key.ts';
+import { observeLease, type Balancer, type Lease, type RequestResult } from '../../balancer.ts';
+import { checkFunction } from '../../checks.ts';
+import { isUp } from '../../reasons.ts';
+import { Layer, forbidInside } from '../layer.ts';
 import {
   checkWhenUnavailable,
   pickInPanic,
   SessionUnavailableError,
   throwIfFull,
   type WhenUnavailable,
-} from './when-unavailable.js';
+} from './when-unavailable.ts';
 
 /** Options of {@link SessionTable}. */
 export interface SessionTableOptions<Context> {

@@ -1,11 +1,11 @@
-import { InvalidOptionError, OverloadedError, QuorateError } from '../../../../base/core/errors.js';
-import type { Balancer, Lease } from '../../balancer.js';
-import { withView, type PickView } from '../../pick-view.js';
-import { FULL } from '../../reasons.js';
-import { effectiveState } from '../effective-state.js';
-import { walkLayers } from '../layer.js';
-import type { PriorityLevels } from '../priority-levels.js';
-import { tagWithWaitKey } from '../server-queue.js';
+import { InvalidOptionError, OverloadedError, QuorateError } from '../../../../base/core/errors.ts';
+import type { Balancer, Lease } from '../../balancer.ts';
+import { withView, type PickView } from '../../pick-view.ts';
+import { FULL } from '../../reasons.ts';
+import { effectiveState } from '../effective-state.ts';
+import { walkLayers } from '../layer.ts';
+import type { PriorityLevels } from '../priority-levels.ts';
+import { tagWithWaitKey } from '../server-queue.ts';
 
 /** What happens to a session whose server is down or full. */
 export type WhenUnavailable = 'another' | 'refuse';

@@ -1,22 +1,22 @@
 /** The server side of the Connect protocol (connectrpc.com), which carries gRPC-style calls over ordinary HTTP. */
-import { fromBase64 } from '../../../../base/core/binary-text.js';
-import { MalformedError, type QuorateError } from '../../../../base/core/errors.js';
-import { encoder } from '../../../../base/core/utf8.js';
-import { RequestError } from '../../../../io/requests/request.js';
-import { SMALL_BYTES } from '../../budget.js';
-import { JSON_TYPE, PROTOBUF_TYPE, unsupportedTypeError } from '../../codecs.js';
-import { streamsInput } from '../../contract.js';
-import { COMPRESSED, envelope, EnvelopeReader } from '../../envelopes.js';
-import { cancelledError, toPublicError } from '../../errors.js';
-import { checkedFields, headerListOf, metadataOf, validOrEmpty, type HeaderList } from '../../header-metadata.js';
-import { CALL_ENDED_ERROR } from '../../incoming-call.js';
-import { json } from '../../json.js';
-import { checkEncoding, readSingleMessage } from '../../message-reader.js';
-import type { Metadata } from '../../metadata.js';
-import { standardCodecsOf, type Route } from '../../routes.js';
-import { BodyMessages, bodyOf, toStream, wholeBody } from '../bodies.js';
-import { FetchCall, pathOf } from '../serving.js';
-import { parseTimeout, contentTypeOf } from '../wire.js';
+import { fromBase64 } from '../../../../base/core/binary-text.ts';
+import { MalformedError, type QuorateError } from '../../../../base/core/errors.ts';
+import { encoder } from '../../../../base/core/utf8.ts';
+import { RequestError } from '../../../../io/requests/request.ts';
+import { SMALL_BYTES } from '../../budget.ts';
+import { JSON_TYPE, PROTOBUF_TYPE, unsupportedTypeError } from '../../codecs.ts';
+import { streamsInput } from '../../contract.ts';
+import { COMPRESSED, envelope, EnvelopeReader } from '../../envelopes.ts';
+import { cancelledError, toPublicError } from '../../errors.ts';
+import { checkedFields, headerListOf, metadataOf, validOrEmpty, type HeaderList } from '../../header-metadata.ts';
+import { CALL_ENDED_ERROR } from '../../incoming-call.ts';
+import { json } from '../../json.ts';
+import { checkEncoding, readSingleMessage } from '../../message-reader.ts';
+import type { Metadata } from '../../metadata.ts';
+import { standardCodecsOf, type Route } from '../../routes.ts';
+import { BodyMessages, bodyOf, toStream, wholeBody } from '../bodies.ts';
+import { FetchCall, pathOf } from '../serving.ts';
+import { parseTimeout, contentTypeOf } from '../wire.ts';
 import {
   allowsGet,
   codecNameOf,
@@ -28,7 +28,7 @@ import {
   UNARY_TYPES,
   VERSION_HEADER,
   type ConnectError,
-} from './wire.js';
+} from './wire.ts';
 
 /** For requests that are not valid calls: the HTTP status, and the Connect code that clients map it to. */
 const PROTOCOL_ERRORS: Readonly<Record<string, readonly [status: number, code: string]>> = {

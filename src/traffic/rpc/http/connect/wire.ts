@@ -1,9 +1,9 @@
 /** The headers, content types and error format of the Connect protocol (connectrpc.com). */
-import { toBase64 } from '../../../../base/core/binary-text.js';
-import type { QuorateError } from '../../../../base/core/errors.js';
-import { PROTOBUF_TYPE, type MethodCodecs } from '../../codecs.js';
-import type { StreamKind } from '../../contract.js';
-import { STATUSES, statusOf } from '../../status.js';
+import { toBase64 } from '../../../../base/core/binary-text.ts';
+import type { QuorateError } from '../../../../base/core/errors.ts';
+import { PROTOBUF_TYPE, type MethodCodecs } from '../../codecs.ts';
+import type { StreamKind } from '../../contract.ts';
+import { STATUSES, statusOf } from '../../status.ts';
 
 /** The headers for the protocol version and the caller's timeout. */
 export const [VERSION_HEADER, CONNECT_TIMEOUT_HEADER] = ['connect-protocol-version', 'connect-timeout-ms'];

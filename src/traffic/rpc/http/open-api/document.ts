@@ -1,13 +1,13 @@
-import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
-import { reasonOf } from '../../../../base/core/reason.js';
-import { isUnchecked, NO_INPUT, NO_OUTPUT, type AnySchema, type ServiceDefinition } from '../../contract.js';
-import { toJsonText } from '../../json.js';
-import type { Implementation } from '../../routes.js';
-import { allowsGet } from '../connect/wire.js';
-import { checkPrefix } from '../serving.js';
-import { Components, type OpenApiObject } from './components.js';
-import { connectOperations, errorSchemas, nativeOperations } from './operations.js';
+import { InvalidOptionError } from '../../../../base/core/errors.ts';
+import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
+import { reasonOf } from '../../../../base/core/reason.ts';
+import { isUnchecked, NO_INPUT, NO_OUTPUT, type AnySchema, type ServiceDefinition } from '../../contract.ts';
+import { toJsonText } from '../../json.ts';
+import type { Implementation } from '../../routes.ts';
+import { allowsGet } from '../connect/wire.ts';
+import { checkPrefix } from '../serving.ts';
+import { Components, type OpenApiObject } from './components.ts';
+import { connectOperations, errorSchemas, nativeOperations } from './operations.ts';
 
 /** Options of {@link openApiOf}. */
 export interface OpenApiOptions {

@@ -2,14 +2,14 @@
  * Builds the OpenAPI operations that describe an RPC method, in quorate's native HTTP protocol or in the Connect
  * protocol.
  */
-import { ERROR_FIELD } from '../../../http/failed-calls.js';
-import { COMMON_CODECS, JSON_TYPE } from '../../codecs.js';
-import { streamsInput, streamsOutput, type Method } from '../../contract.js';
-import { STATUSES } from '../../status.js';
-import { CONNECT_TIMEOUT_HEADER, STREAM_TYPES, UNARY_TYPES, VERSION_HEADER } from '../connect/wire.js';
-import { LINES_TYPE } from '../lines.js';
-import { MAX_TIMEOUT, TIMEOUT_HEADER } from '../wire.js';
-import { schemaRef, type OpenApiObject } from './components.js';
+import { ERROR_FIELD } from '../../../http/failed-calls.ts';
+import { COMMON_CODECS, JSON_TYPE } from '../../codecs.ts';
+import { streamsInput, streamsOutput, type Method } from '../../contract.ts';
+import { STATUSES } from '../../status.ts';
+import { CONNECT_TIMEOUT_HEADER, STREAM_TYPES, UNARY_TYPES, VERSION_HEADER } from '../connect/wire.ts';
+import { LINES_TYPE } from '../lines.ts';
+import { MAX_TIMEOUT, TIMEOUT_HEADER } from '../wire.ts';
+import { schemaRef, type OpenApiObject } from './components.ts';
 
 /** A method, with the schemas of its values. */
 interface MethodDescription {

@@ -14,8 +14,8 @@ import {
   type Field,
   type MessageType,
   type ServiceMethod,
-} from '../reflected.js';
-import { mapEntry, OPTIONAL, REPEATED, REQUIRED, typeNumber, type Descriptor } from './format.js';
+} from '../reflected.ts';
+import { mapEntry, OPTIONAL, REPEATED, REQUIRED, typeNumber, type Descriptor } from './format.ts';
 
 /** A file's syntax. Every edition is described as edition 2023, plus the features that differ. */
 export type Syntax = 'proto2' | 'proto3' | 'editions';

@@ -10,9 +10,9 @@ import {
   wellKnownName,
   type ProtoDeclaration,
   type ServiceMethod,
-} from '../reflected.js';
-import { describeAll, describeService, isExtension, ownFields, type Syntax } from './declarations.js';
-import { symbolsOf, type Descriptor } from './format.js';
+} from '../reflected.ts';
+import { describeAll, describeService, isExtension, ownFields, type Syntax } from './declarations.ts';
+import { symbolsOf, type Descriptor } from './format.ts';
 
 const EDITION_2023 = 1000;
 

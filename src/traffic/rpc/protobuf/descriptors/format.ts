@@ -1,5 +1,5 @@
 /** The subset of Protobuf's `descriptor.proto` that gRPC reflection needs, with a codec for it. */
-import { messageCodec, type Fields } from '../messages.js';
+import { messageCodec, type Fields } from '../messages.ts';
 
 /** The descriptor fields that list nested declarations. */
 const NESTED_DECLARATION_KEYS = [

@@ -1,13 +1,13 @@
-import { NotEncodableError } from '../../../../base/codec/encode-error.js';
-import type { Codec } from '../../../../base/core/codec.js';
-import { MalformedError } from '../../../../base/core/errors.js';
-import { reasonOf } from '../../../../base/core/reason.js';
-import { encoder } from '../../../../base/core/utf8.js';
-import { json, type JsonMapping } from '../../json.js';
-import { LOSSLESS_DECODING, readMessage } from '../read.js';
-import type { MessageType } from '../reflected.js';
-import { writeMessage } from '../write.js';
-import { toJson } from './to-json.js';
+import { NotEncodableError } from '../../../../base/codec/encode-error.ts';
+import type { Codec } from '../../../../base/core/codec.ts';
+import { MalformedError } from '../../../../base/core/errors.ts';
+import { reasonOf } from '../../../../base/core/reason.ts';
+import { encoder } from '../../../../base/core/utf8.ts';
+import { json, type JsonMapping } from '../../json.ts';
+import { LOSSLESS_DECODING, readMessage } from '../read.ts';
+import type { MessageType } from '../reflected.ts';
+import { writeMessage } from '../write.ts';
+import { toJson } from './to-json.ts';
 
 /** The ProtoJSON codec. Values pass through the binary codec, so that both codecs accept and return the same values. */
 export function protoJsonCodec(type: MessageType, binary: Codec): Codec & JsonMapping {

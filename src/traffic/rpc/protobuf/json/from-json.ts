@@ -2,17 +2,17 @@
  * Parses ProtoJSON, the standard JSON form of Protobuf messages, including the special forms of well-known types such
  * as `Timestamp`.
  */
-import { isWellFormed } from '../../../../base/codec/utf8.js';
-import { fromBase64 } from '../../../../base/core/binary-text.js';
-import { warnOnce } from '../../../../base/core/report.js';
-import { tryOrUndefined } from '../../../../base/core/callback-results.js';
-import { layoutOf, type Layout } from '../layout.js';
-import { refuse } from '../field-type-error.js';
-import { isObject } from '../plain-values.js';
-import type { MessageValues } from '../read.js';
-import { nameOf, packedType, wellKnownName, type Field, type MessageType } from '../reflected.js';
-import { isInt32 } from '../scalars.js';
-import { parseDuration, parseInteger, parseMask, parseTimestamp, type Time } from './string-formats.js';
+import { isWellFormed } from '../../../../base/codec/utf8.ts';
+import { fromBase64 } from '../../../../base/core/binary-text.ts';
+import { warnOnce } from '../../../../base/core/report.ts';
+import { tryOrUndefined } from '../../../../base/core/callback-results.ts';
+import { layoutOf, type Layout } from '../layout.ts';
+import { refuse } from '../field-type-error.ts';
+import { isObject } from '../plain-values.ts';
+import type { MessageValues } from '../read.ts';
+import { nameOf, packedType, wellKnownName, type Field, type MessageType } from '../reflected.ts';
+import { isInt32 } from '../scalars.ts';
+import { parseDuration, parseInteger, parseMask, parseTimestamp, type Time } from './string-formats.ts';
 
 /** Maps a ProtoJSON message to its fields by name, leaving the values as JSON. Unknown keys are skipped. */
 export function fieldsFromJson(layout: Layout, json: unknown): MessageValues {

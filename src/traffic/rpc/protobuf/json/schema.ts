@@ -1,5 +1,5 @@
 /** Derives a JSON Schema from a Protobuf message type, for OpenAPI documents. */
-import { InvalidOptionError } from '../../../../base/core/errors.js';
+import { InvalidOptionError } from '../../../../base/core/errors.ts';
 import {
   isMessage,
   isWrapper,
@@ -9,7 +9,7 @@ import {
   type ProtoDeclaration,
   type Field,
   type MessageType,
-} from '../reflected.js';
+} from '../reflected.ts';
 
 type Schema = Record<string, unknown>;
 

@@ -1,11 +1,11 @@
 /** Converts decoded Protobuf messages to ProtoJSON, their standard JSON form. */
-import { NotEncodableError, pathTo } from '../../../../base/codec/encode-error.js';
-import { toBase64 } from '../../../../base/core/binary-text.js';
-import { isBytes } from '../../../../base/core/bytes.js';
-import { layoutOf, type FieldInfo } from '../layout.js';
-import { LOSSLESS_DECODING, readMessage, setOwn, type MessageValues } from '../read.js';
-import { isMessage, packedType, wellKnownName, type Field, type MessageType } from '../reflected.js';
-import { formatDuration, formatMask, formatTimestamp, type Time } from './string-formats.js';
+import { NotEncodableError, pathTo } from '../../../../base/codec/encode-error.ts';
+import { toBase64 } from '../../../../base/core/binary-text.ts';
+import { isBytes } from '../../../../base/core/bytes.ts';
+import { layoutOf, type FieldInfo } from '../layout.ts';
+import { LOSSLESS_DECODING, readMessage, setOwn, type MessageValues } from '../read.ts';
+import { isMessage, packedType, wellKnownName, type Field, type MessageType } from '../reflected.ts';
+import { formatDuration, formatMask, formatTimestamp, type Time } from './string-formats.ts';
 
 /** Converts a message that was decoded with {@link LOSSLESS_DECODING} to ProtoJSON. @throws NotEncodableError */
 export function toJson(type: MessageType, values: MessageValues, path = ''): unknown {

@@ -1,9 +1,9 @@
 import { PGlite } from '@electric-sql/pglite';
 import { openTestApp } from 'quorate/app/testing';
 import { afterAll, expect, it } from 'vitest';
-import { faultCases, partCases, timeCases } from './database-cases.js';
-import { sessionCases } from './session-cases.js';
-import { sqlFaultCases } from './sql-fault-cases.js';
+import { faultCases, partCases, timeCases } from './database-cases.ts';
+import { sessionCases } from './session-cases.ts';
+import { sqlFaultCases } from './sql-fault-cases.ts';
 
 const database = new PGlite();
 await database.exec(`CREATE TABLE orders (id integer GENERATED ALWAYS AS IDENTITY, item text UNIQUE, at timestamptz DEFAULT now());

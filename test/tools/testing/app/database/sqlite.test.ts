@@ -1,9 +1,9 @@
 import Sqlite from 'libsql';
 import { exploreFaults, fake, openTestApp } from 'quorate/app/testing';
 import { expect, it } from 'vitest';
-import { faultCases, partCases, timeCases } from './database-cases.js';
-import { sessionCases } from './session-cases.js';
-import { sqlFaultCases } from './sql-fault-cases.js';
+import { faultCases, partCases, timeCases } from './database-cases.ts';
+import { sessionCases } from './session-cases.ts';
+import { sqlFaultCases } from './sql-fault-cases.ts';
 
 const database = new Sqlite(':memory:');
 database.exec(`CREATE TABLE orders (id integer PRIMARY KEY AUTOINCREMENT, item text UNIQUE, at text DEFAULT CURRENT_TIMESTAMP);

@@ -12,7 +12,7 @@ import {
   retrying,
 } from 'quorate/balancer/layers';
 import { hmacSigner } from 'quorate/balancer/node';
-import { codePoint } from '../../../../support/code-point.js';
+import { codePoint } from '../../../../support/code-point.ts';
 
 const signer = hmacSigner('a secret of 32 bytes, or thereby');
 const START = 1_700_000_000_000;

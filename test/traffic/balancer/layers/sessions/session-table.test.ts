@@ -12,8 +12,8 @@ import {
   type SessionTableOptions,
 } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
-import { withView } from '../../../../../src/traffic/balancer/pick-view.js';
-import { seedsFor } from '../../../../support/budget.js';
+import { withView } from '../../../../../src/traffic/balancer/pick-view.ts';
+import { seedsFor } from '../../../../support/budget.ts';
 
 type Options = Partial<SessionTableOptions<string | undefined>>;
 
