@@ -1,24 +1,11 @@
 // Child processes that run either version, and are killed when this process exits.
 import { fork } from 'node:child_process';
-
-/** A timeout that only a failure reaches, even on a busy machine. */
-const PATIENCE_MS = 120_000;
+import { PATIENCE_MS, sleep } from './waiting.mjs';
 
 const children = new Set();
 // Prepended, so that the children are killed before their folders are removed.
 process.prependListener('exit', () => children.forEach((child) => child.kill('SIGKILL')));
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
-
-export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
-
-/** Polls `holds` until it returns a truthy value, and resolves with that value. */
-export async function until(what, holds, ms = PATIENCE_MS) {
-  for (const end = Date.now() + ms; ; await sleep(100)) {
-    const found = await holds();
-    if (found) return found;
-    if (Date.now() > end) throw new Error(`not within ${ms / 1000} s: ${what}`);
-  }
-}
 
 /** A child process that serves IPC requests with `answer` from `mixed/programs/ipc.js`. */
 export class Program {

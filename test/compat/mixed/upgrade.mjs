@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { copyFor, IS_THOROUGH, temporaryFolder, exitWithUsageError } from '../lib/environment.mjs';
 import { freeAddresses } from '../lib/ports.mjs';
-import { Program, sleep, until } from '../lib/processes.mjs';
+import { Program } from '../lib/processes.mjs';
+import { sleep, until } from '../lib/waiting.mjs';
 
 export const IDS = ['a', 'b', 'c'];
 export const VERSIONS = ['old', 'new'];

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { FinalError } from 'quorate/jobs';
 import { connectJobs } from 'quorate/jobs/node';
-import { until } from '../../lib/processes.mjs';
+import { until } from '../../lib/waiting.mjs';
 import { app } from './app.js';
 import { settings, timeoutMs } from './ipc.js';
 

@@ -6,7 +6,7 @@ import { openApp } from 'quorate/app';
 import { Mutex } from 'quorate/coordination';
 import { FinalError, RetryLaterError } from 'quorate/jobs';
 import { saga } from 'quorate/transaction';
-import { until } from '../../lib/processes.mjs';
+import { until } from '../../lib/waiting.mjs';
 import { answer, settings, timeoutMs } from './ipc.js';
 
 const { url, id, directory, trace } = settings;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { Mutex, Registry, Settings, Tasks } from 'quorate/coordination';
 import { connectStore } from 'quorate/coordination/node';
-import { until } from '../../lib/processes.mjs';
+import { until } from '../../lib/waiting.mjs';
 import { app } from './app.js';
 import { settings } from './ipc.js';
 

@@ -2,7 +2,7 @@
 // once, in the same order.
 import assert from 'node:assert/strict';
 import { freeAddresses } from '../../lib/ports.mjs';
-import { until } from '../../lib/processes.mjs';
+import { until } from '../../lib/waiting.mjs';
 import { IDS, runUpgrade } from '../upgrade.mjs';
 
 await runUpgrade('logs', async (cluster) => {

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { temporaryFolder } from '../../lib/environment.mjs';
 import { freeAddresses } from '../../lib/ports.mjs';
-import { until } from '../../lib/processes.mjs';
+import { until } from '../../lib/waiting.mjs';
 import { startServer } from '../../lib/servers.mjs';
 import { IDS, runUpgrade } from '../upgrade.mjs';
 

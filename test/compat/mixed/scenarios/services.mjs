@@ -12,7 +12,7 @@ import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { copyFor, temporaryFolder, exitWithUsageError } from '../../lib/environment.mjs';
 import { freeAddresses } from '../../lib/ports.mjs';
-import { sleep, until } from '../../lib/processes.mjs';
+import { sleep, until } from '../../lib/waiting.mjs';
 
 const [oldFolder, newFolder, ...names] = process.argv.slice(2);
 if (newFolder === undefined) exitWithUsageError('usage: node services.mjs OLD NEW [CHECK ...]');

@@ -1,7 +1,7 @@
 // Upgrades the three members of a replicated state, whose journals are encrypted. Each call must be applied once,
 // identically on all members.
 import assert from 'node:assert/strict';
-import { until } from '../../lib/processes.mjs';
+import { until } from '../../lib/waiting.mjs';
 import { runUpgrade } from '../upgrade.mjs';
 
 /**

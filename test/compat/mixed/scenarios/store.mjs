@@ -1,6 +1,6 @@
 // Upgrades the three members of an embedded store, while the clients share locks, watches, settings, a registry and
 // tasks.
-import { until } from '../../lib/processes.mjs';
+import { until } from '../../lib/waiting.mjs';
 import { runUpgrade } from '../upgrade.mjs';
 
 await runUpgrade('store', async (cluster) => {
