@@ -28,15 +28,14 @@ export interface Workload<Load extends string> {
 
 /** One side of a comparison: a process with its own servers, whose program calls `serve`. It starts on first use. */
 export class Contender<Setup extends string> {
+  readonly setup: Setup;
+  readonly peer: string | undefined;
   readonly #child: Child<Question, Sample>;
 
   /** @param peer - the contender's label; omit it for the current build */
-  constructor(
-    program: URL,
-    readonly setup: Setup,
-    readonly peer?: string,
-    flags: readonly string[] = [],
-  ) {
+  constructor(program: URL, setup: Setup, peer?: string, flags: readonly string[] = []) {
+    this.setup = setup;
+    this.peer = peer;
     this.#child = new Child(program, [ROOMY_HEAP, ...flags]);
   }
 

@@ -12,13 +12,16 @@ export type LoadName = keyof ReturnType<typeof loadsOf>;
 
 /** Tracks the jobs of a queue from `add` to their completion. */
 class JobTracker {
+  readonly queue: JobQueue;
   /** The number of jobs added but not yet handled. */
   open = 0;
   stopWorker = async (): Promise<unknown> => undefined;
   #firstCallAt: number | undefined;
   #onEmpty = (): void => {};
 
-  constructor(readonly queue: JobQueue) {}
+  constructor(queue: JobQueue) {
+    this.queue = queue;
+  }
 
   add(): Promise<unknown> {
     this.open++;

@@ -77,13 +77,15 @@ export class Cluster<Message> {
 }
 
 class Node<Message> {
+  readonly id: NodeId;
+  readonly machine: LogMachine<Message>;
   stored = 0;
   applied = 0;
 
-  constructor(
-    readonly id: NodeId,
-    readonly machine: LogMachine<Message>,
-  ) {}
+  constructor(id: NodeId, machine: LogMachine<Message>) {
+    this.id = id;
+    this.machine = machine;
+  }
 
   apply(entries: readonly Entry[], now: number): void {
     for (const entry of entries) {

@@ -22,11 +22,13 @@ const KEYS = Array.from({ length: REGISTERS }, (_, i) => `register ${i}`);
 const changes = { set: (_: unknown, value: Uint8Array): Uint8Array => value };
 
 class Node {
+  readonly id: NodeId;
   readonly machine: RegisterMachine;
   stored = 0;
   done = 0;
 
-  constructor(readonly id: NodeId) {
+  constructor(id: NodeId) {
+    this.id = id;
     const options = { id, members: IDS, changes };
     const state = initialRegisterState(options);
     replayRegister(state, { type: 'admitted' });

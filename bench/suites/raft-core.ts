@@ -26,9 +26,12 @@ const OWN_MEMORY = 'quorate, new Uint8Array';
 
 /** Runs Raft in one process per allocator, so that the JIT never sees two payload types. */
 class Subject {
+  readonly memory: NonNullable<CoreQuestion['memory']>;
   readonly #child = new Child<CoreQuestion, number>(new URL('../replicated-core/subject.ts', import.meta.url));
 
-  constructor(readonly memory: NonNullable<CoreQuestion['memory']>) {}
+  constructor(memory: NonNullable<CoreQuestion['memory']>) {
+    this.memory = memory;
+  }
 
   measuring(load: string, unit: CoreQuestion['unit']): Pick<MeasuredCase, 'unit' | 'measure' | 'close'> {
     const { memory } = this;

@@ -116,6 +116,7 @@ function drawLink(a: Point, b: Point, onclick: () => void): SVGGElement {
 }
 
 class ServerShape {
+  readonly place: Point;
   readonly element;
   readonly #timeoutRing = svg('circle', {
     r: RING_RADIUS,
@@ -127,11 +128,8 @@ class ServerShape {
   readonly #value = svg('text', { y: 15, class: 'value' });
   readonly #state = svg('text', { y: RING_RADIUS + 19, class: 'state' });
 
-  constructor(
-    id: NodeId,
-    readonly place: Point,
-    onclick: () => void,
-  ) {
+  constructor(id: NodeId, place: Point, onclick: () => void) {
+    this.place = place;
     this.element = svg(
       'g',
       { transform: `translate(${place.x} ${place.y})`, onclick },

@@ -13,17 +13,10 @@ export interface BertierOptions extends ExpectedArrivalOptions {
   readonly windowSize?: number;
 }
 
-/**
- * The offsets of this detector's own values in its state array, which `Detector.at` reads and `Detector.put` writes.
- */
-const enum BertierSlot {
-  /**
-   * The state slot for the mean prediction error. Its index must equal `Slot.End`, the first slot after those of the
-   * base class.
-   */
-  Delay = 3,
-  Deviation,
-}
+/** The state slot for the mean prediction error. It is the first after those of the base class. */
+const DELAY = 3;
+/** The state slot for the mean deviation of that error. */
+const DEVIATION = 4;
 
 /**
  * The detector of Bertier, Marin & Sens 2002 ("Implementation and Performance Evaluation of an Adaptable Failure
@@ -52,22 +45,22 @@ export class Bertier extends ExpectedArrival {
     this.gamma = checkNumber('gamma', gamma, { min: 1e-6, max: 1, integer: false });
     this.beta = checkNumber('beta', beta, { min: 0, max: 1000, integer: false });
     this.phi = checkNumber('phi', phi, { min: 1e-6, max: 1000, integer: false });
-    this.put(BertierSlot.Deviation, intervalMs / phi);
+    this.put(DEVIATION, intervalMs / phi);
   }
 
   /** The safety margin, from the mean prediction error and its deviation. @internal */
   protected margin(): number {
-    return this.beta * this.at(BertierSlot.Delay) + this.phi * this.at(BertierSlot.Deviation);
+    return this.beta * this.at(DELAY) + this.phi * this.at(DEVIATION);
   }
 
   /** Updates the mean prediction error and its deviation from a heartbeat that arrived at time `at`. @internal */
   protected override learn(at: number, sequence: number): void {
-    const delay = this.at(BertierSlot.Delay);
-    const deviation = this.at(BertierSlot.Deviation);
+    const delay = this.at(DELAY);
+    const deviation = this.at(DEVIATION);
     const error = at - this.expected(sequence) - delay;
     super.learn(at, sequence);
     if (Number.isNaN(error)) return; // the first heartbeat has no prediction
-    this.put(BertierSlot.Delay, delay + this.gamma * error);
-    this.put(BertierSlot.Deviation, deviation + this.gamma * (Math.abs(error) - deviation));
+    this.put(DELAY, delay + this.gamma * error);
+    this.put(DEVIATION, deviation + this.gamma * (Math.abs(error) - deviation));
   }
 }

@@ -1,5 +1,5 @@
 import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
-import { Detector, linearSuspicion, Slot } from './detector.ts';
+import { Detector, HIGHEST_SEQUENCE, LAST_ARRIVAL, linearSuspicion, WAIT_START } from './detector.ts';
 import { checkDuration, type Configured } from './durations.ts';
 
 /** Options of {@link ChenNfdS}. */
@@ -56,9 +56,8 @@ export class ChenNfdS extends Detector {
   }
 
   override deadline(): number {
-    const nextHeartbeatDeadline =
-      this.firstSentAt + (this.at(Slot.HighestSequence) + 1) * this.intervalMs + this.shiftMs;
-    return this.at(Slot.LastArrival) > -Infinity ? nextHeartbeatDeadline : Math.max(nextHeartbeatDeadline, this.due());
+    const nextHeartbeatDeadline = this.firstSentAt + (this.at(HIGHEST_SEQUENCE) + 1) * this.intervalMs + this.shiftMs;
+    return this.at(LAST_ARRIVAL) > -Infinity ? nextHeartbeatDeadline : Math.max(nextHeartbeatDeadline, this.due());
   }
 
   /**
@@ -67,6 +66,6 @@ export class ChenNfdS extends Detector {
    * @internal
    */
   protected due(): number {
-    return this.at(Slot.WaitStart) + this.intervalMs + this.shiftMs;
+    return this.at(WAIT_START) + this.intervalMs + this.shiftMs;
   }
 }

@@ -10,17 +10,15 @@ const MAX_POOL_LENGTH = 8192;
 let pool = /* @__PURE__ */ new Float64Array(0);
 let poolUsed = 0;
 
-/** The offsets of the state slots that all detectors have. The slots of subclasses follow them. */
-export const enum Slot {
-  /** When the wait for the next heartbeat began; initially `-Infinity`. */
-  WaitStart,
-  /** When the last heartbeat arrived; `-Infinity` if the time since then must not be used as a sample. */
-  LastArrival,
-  /** The highest sequence number; -1 at first. */
-  HighestSequence,
-  /** The first slot that subclasses may use. */
-  End,
-}
+// The offsets of the state slots that all detectors have.
+/** When the wait for the next heartbeat began; initially `-Infinity`. */
+export const WAIT_START = 0;
+/** When the last heartbeat arrived; `-Infinity` if the time since then must not be used as a sample. */
+export const LAST_ARRIVAL = 1;
+/** The highest sequence number; -1 at first. */
+export const HIGHEST_SEQUENCE = 2;
+/** The first slot that subclasses may use. */
+export const BASE_SLOTS = 3;
 
 /**
  * The base class of all detectors except phi accrual. They take heartbeats in order, and suspect the process once a
@@ -44,7 +42,7 @@ export abstract class Detector implements FailureDetector {
    * @param extraSlots - how many extra slots the subclass needs; they are initialized to 0
    */
   constructor(extraSlots: number) {
-    const length = (this.length = Slot.End + extraSlots);
+    const length = (this.length = BASE_SLOTS + extraSlots);
     if (poolUsed + length > pool.length) {
       pool = new Float64Array(Math.max(length, Math.min(2 * pool.length, MAX_POOL_LENGTH)));
       poolUsed = 0;
@@ -52,9 +50,9 @@ export abstract class Detector implements FailureDetector {
     this.memory = pool;
     this.start = poolUsed;
     poolUsed += length;
-    this.put(Slot.WaitStart, -Infinity);
-    this.put(Slot.LastArrival, -Infinity);
-    this.put(Slot.HighestSequence, -1);
+    this.put(WAIT_START, -Infinity);
+    this.put(LAST_ARRIVAL, -Infinity);
+    this.put(HIGHEST_SEQUENCE, -1);
   }
 
   /** Reads a state slot. @internal */
@@ -78,19 +76,19 @@ export abstract class Detector implements FailureDetector {
 
   heartbeat(at: number, sequence?: number): void {
     const { memory, start } = this;
-    sequence ??= memory[start + Slot.HighestSequence]! + 1;
-    if (!(sequence > memory[start + Slot.HighestSequence]! && sequence < Infinity)) return;
-    checkTime(at, memory[start + Slot.WaitStart]!);
+    sequence ??= memory[start + HIGHEST_SEQUENCE]! + 1;
+    if (!(sequence > memory[start + HIGHEST_SEQUENCE]! && sequence < Infinity)) return;
+    checkTime(at, memory[start + WAIT_START]!);
     this.learn(at, sequence);
-    memory[start + Slot.WaitStart] = at;
-    memory[start + Slot.LastArrival] = at;
-    memory[start + Slot.HighestSequence] = sequence;
+    memory[start + WAIT_START] = at;
+    memory[start + LAST_ARRIVAL] = at;
+    memory[start + HIGHEST_SEQUENCE] = sequence;
   }
 
   expectFrom(at: number): void {
-    checkTime(at, this.at(Slot.WaitStart));
-    this.put(Slot.WaitStart, at);
-    this.put(Slot.LastArrival, -Infinity);
+    checkTime(at, this.at(WAIT_START));
+    this.put(WAIT_START, at);
+    this.put(LAST_ARRIVAL, -Infinity);
   }
 
   isSuspect(now: number): boolean {
@@ -99,12 +97,12 @@ export abstract class Detector implements FailureDetector {
 
   /** @internal */
   protected readNow(now: number): number {
-    return readNow(now, this.memory[this.start + Slot.WaitStart]!);
+    return readNow(now, this.memory[this.start + WAIT_START]!);
   }
 
   /** When the process will be suspected unless a heartbeat arrives first; `Infinity` while none is expected. */
   deadline(): number {
-    return this.at(Slot.WaitStart) === -Infinity ? Infinity : this.due();
+    return this.at(WAIT_START) === -Infinity ? Infinity : this.due();
   }
 
   state(): readonly number[] {

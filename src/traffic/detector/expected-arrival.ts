@@ -1,7 +1,7 @@
 /** Arrival prediction, shared by the `ChenNfdE`, `Bertier` and `TwoWindow` failure detectors. */
 import { warnOnce } from '../../base/core/report.ts';
 import { readState } from './arguments.ts';
-import { Detector, linearSuspicion, Slot } from './detector.ts';
+import { BASE_SLOTS, Detector, HIGHEST_SEQUENCE, LAST_ARRIVAL, linearSuspicion, WAIT_START } from './detector.ts';
 import { checkDuration } from './durations.ts';
 import { SampleWindow } from './sample-window.ts';
 
@@ -66,13 +66,13 @@ export abstract class ExpectedArrival extends Detector {
   /** The detector's state, including its samples, for {@link restore}. */
   override state(): readonly number[] {
     const slots = super.state();
-    return slots.slice(0, Slot.End).concat(this.origins.save(slots.slice(Slot.End)));
+    return slots.slice(0, BASE_SLOTS).concat(this.origins.save(slots.slice(BASE_SLOTS)));
   }
 
   /** Continues from the `state()` of a detector of the same class and options. */
   override restore(state: readonly number[]): void {
     const numbers = readState(state, this.length + this.origins.savedLength);
-    super.restore([...numbers.slice(0, Slot.End), ...this.origins.restore(numbers.slice(Slot.End))]);
+    super.restore([...numbers.slice(0, BASE_SLOTS), ...this.origins.restore(numbers.slice(BASE_SLOTS))]);
   }
 
   /** Records a heartbeat that arrived at time `at`, and warns if many in a row are off schedule. @internal */
@@ -85,10 +85,10 @@ export abstract class ExpectedArrival extends Detector {
 
   /** The time at which the process becomes suspected: the next expected arrival plus the margin. @internal */
   protected due(): number {
-    const next = this.expected(this.at(Slot.HighestSequence) + 1);
-    if (this.at(Slot.LastArrival) > -Infinity) return next + this.margin();
+    const next = this.expected(this.at(HIGHEST_SEQUENCE) + 1);
+    if (this.at(LAST_ARRIVAL) > -Infinity) return next + this.margin();
     // Not Math.max: `next` is NaN before the first sample, and must then lose the comparison.
-    const earliest = this.at(Slot.WaitStart) + this.intervalMs;
+    const earliest = this.at(WAIT_START) + this.intervalMs;
     return (next > earliest ? next : earliest) + this.margin();
   }
 }

@@ -1,5 +1,5 @@
 import { checkOptionKeysLite } from '../../base/core/options.ts';
-import { Detector, linearSuspicion, Slot } from './detector.ts';
+import { Detector, linearSuspicion, WAIT_START } from './detector.ts';
 import { checkDuration } from './durations.ts';
 
 /** Options of {@link FixedTimeout}. */
@@ -42,6 +42,6 @@ export class FixedTimeout extends Detector {
 
   /** The time at which the process becomes suspected. `at` reads a slot of the detector's state. @internal */
   protected due(): number {
-    return this.at(Slot.WaitStart) + this.timeoutMs;
+    return this.at(WAIT_START) + this.timeoutMs;
   }
 }

@@ -1,5 +1,5 @@
 import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
-import { Detector, Slot } from './detector.ts';
+import { Detector, WAIT_START } from './detector.ts';
 import { checkDuration } from './durations.ts';
 
 /** Options of {@link MissedChecks}. */
@@ -44,13 +44,13 @@ export class MissedChecks extends Detector {
 
   suspicion(now: number): number {
     const check = lastCheck(this.readNow(now), this.intervalMs);
-    const from = this.at(Slot.WaitStart);
+    const from = this.at(WAIT_START);
     return from === -Infinity ? 0 : Math.max(0, check - lastCheck(from, this.intervalMs) - 1);
   }
 
   /** The time at which the process becomes suspected. `at` reads a slot of the detector's state. @internal */
   protected due(): number {
-    return (lastCheck(this.at(Slot.WaitStart), this.intervalMs) + this.misses + 1) * this.intervalMs;
+    return (lastCheck(this.at(WAIT_START), this.intervalMs) + this.misses + 1) * this.intervalMs;
   }
 }
 

@@ -95,15 +95,18 @@ export function runCluster(cluster: LogCluster): RunResult {
 
 /** An invariant violation, with the events that led up to it. */
 export class SimulationFailure extends Error {
-  constructor(
-    readonly scenario: Scenario,
-    readonly steps: number,
-    /** The time of the violation, in simulated milliseconds. */
-    readonly at: number,
-    readonly recent: string,
-    cause: Error,
-  ) {
+  readonly scenario: Scenario;
+  readonly steps: number;
+  /** The time of the violation, in simulated milliseconds. */
+  readonly at: number;
+  readonly recent: string;
+
+  constructor(scenario: Scenario, steps: number, at: number, recent: string, cause: Error) {
     super(`seed ${scenario.seed}, step ${steps}: ${cause.message}`, { cause });
+    this.scenario = scenario;
+    this.steps = steps;
+    this.at = at;
+    this.recent = recent;
   }
 }
 

@@ -39,6 +39,7 @@ const matches = (filter: string, subject: string): boolean =>
 
 /** An in-memory, single-server mock of the JetStream calls that a store makes. It enforces no size limits. */
 export class FakeNatsBuckets {
+  readonly version: string;
   readonly streams = new Map<string, Stream>();
   readonly clock: Clock;
   /** A queue of hooks. Each write awaits the next hook, and fails if the hook rejects. */
@@ -46,10 +47,8 @@ export class FakeNatsBuckets {
   readonly #subscribers: Subscriber[] = [];
   #created = 0;
 
-  constructor(
-    clock: Clock,
-    readonly version = '2.9.21',
-  ) {
+  constructor(clock: Clock, version = '2.9.21') {
+    this.version = version;
     this.clock = clock;
   }
 

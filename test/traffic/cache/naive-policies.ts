@@ -9,9 +9,12 @@ export interface NaiveCache {
 }
 
 export class NaiveFifo implements NaiveCache {
+  readonly size: number;
   keys: number[] = [];
 
-  constructor(readonly size: number) {}
+  constructor(size: number) {
+    this.size = size;
+  }
 
   request(key: number): number | undefined {
     if (this.keys.includes(key)) return undefined;
@@ -33,10 +36,13 @@ export class NaiveLru extends NaiveFifo {
 
 /** As in the paper: new keys come in at the head, and the hand goes from the tail to the head. */
 export class NaiveSieve implements NaiveCache {
+  readonly size: number;
   #queue: { readonly key: number; visited: boolean }[] = []; // the head first
   #hand: number | null = null; // the key that the hand points to
 
-  constructor(readonly size: number) {}
+  constructor(size: number) {
+    this.size = size;
+  }
 
   get keys(): readonly number[] {
     return this.#queue.map(({ key }) => key);
@@ -72,15 +78,17 @@ export class NaiveSieve implements NaiveCache {
 
 /** Window, probation and protected lists, each in LRU order. Uses the real `FrequencySketch`. */
 export class NaiveWTinyLfu implements NaiveCache {
+  readonly size: number;
+  readonly random: () => number;
   readonly #sketch = new FrequencySketch();
   #window: number[] = [];
   #probation: number[] = [];
   #protected: number[] = [];
 
-  constructor(
-    readonly size: number,
-    readonly random: () => number,
-  ) {}
+  constructor(size: number, random: () => number) {
+    this.size = size;
+    this.random = random;
+  }
 
   get keys(): readonly number[] {
     return [...this.#window, ...this.#probation, ...this.#protected];

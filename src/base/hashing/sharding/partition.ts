@@ -20,12 +20,14 @@ const MAX_SPLIT_KEY_LENGTH = 4096;
 
 /** Shard i owns the part of the hash space from i/count to (i + 1)/count. */
 export class HashPartition {
+  readonly count: number;
+  readonly seed: number;
   readonly by = 'hash';
 
-  constructor(
-    readonly count: number,
-    readonly seed: number,
-  ) {}
+  constructor(count: number, seed: number) {
+    this.count = count;
+    this.seed = seed;
+  }
 
   indexOfKey(key: KeyLike): number {
     return Math.floor((hashKey32(key, this.seed) / 2 ** 32) * this.count);
@@ -50,6 +52,10 @@ export class HashPartition {
 
 /** Shard i has the keys from `starts[i]` up to the next start. The first start is the empty key. */
 export class RangePartition {
+  readonly starts: readonly string[];
+  readonly ids: readonly number[];
+  /** The id for the next new shard. Ids are never reused, so a stale id cannot refer to another shard. */
+  readonly nextId: number;
   readonly by = 'range';
   readonly count: number;
   readonly #encodedStarts: readonly Uint8Array[];
@@ -61,12 +67,14 @@ export class RangePartition {
   #hasHadLookup = false;
 
   constructor(
-    readonly starts: readonly string[],
-    readonly ids: readonly number[],
-    /** The id for the next new shard. Ids are never reused, so a stale id cannot refer to another shard. */
-    readonly nextId: number,
+    starts: readonly string[],
+    ids: readonly number[],
+    nextId: number,
     encoded: readonly Uint8Array[] = starts.map(encode),
   ) {
+    this.starts = starts;
+    this.ids = ids;
+    this.nextId = nextId;
     this.count = starts.length;
     this.#encodedStarts = encoded;
   }

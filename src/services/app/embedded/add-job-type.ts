@@ -2,7 +2,7 @@ import type { JobOptions, WithIsoTime } from '../../jobs/draft.ts';
 
 // Adds `addJob` to the type of a command's context. It is a module augmentation, so that programs that do not import
 // `quorate/app` can build a `CommandContext` without it.
-declare module '../../../replication/state/context.js' {
+declare module '../../../replication/state/context.ts' {
   interface CommandContext {
     /**
      * Adds a job in the same entry of the log: the job exists if and only if the command is applied. Only a state of

@@ -40,14 +40,23 @@ type DistributiveOmit<Union, Name extends string> = Union extends unknown ? Omit
  * Two engines on the same storage, and an unused queue. Helper methods call `engine`, unless they are given another.
  */
 export class JobFixture {
+  readonly engine: JobEngine;
+  readonly other: JobEngine;
+  readonly queue: string;
+  private readonly waitLimit: { readonly clock: Clock; readonly timeoutMs: number };
   #claimCount = 0;
 
   constructor(
-    readonly engine: JobEngine,
-    readonly other: JobEngine,
-    readonly queue: string,
-    private readonly waitLimit: { readonly clock: Clock; readonly timeoutMs: number },
-  ) {}
+    engine: JobEngine,
+    other: JobEngine,
+    queue: string,
+    waitLimit: { readonly clock: Clock; readonly timeoutMs: number },
+  ) {
+    this.engine = engine;
+    this.other = other;
+    this.queue = queue;
+    this.waitLimit = waitLimit;
+  }
 
   /** A fixture with the same engines and another unused queue. */
   withQueue(suffix: string): JobFixture {

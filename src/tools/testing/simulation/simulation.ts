@@ -60,13 +60,25 @@ interface Event {
 
 /** The event of a message's arrival. The network may still drop or hold the message. */
 class Arrival<T> implements Event, Delivery {
+  readonly network: SimulatedNetwork;
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly receiver: { receive(from: NodeId, message: T): void };
+  readonly message: T;
+
   constructor(
-    readonly network: SimulatedNetwork,
-    readonly from: NodeId,
-    readonly to: NodeId,
-    readonly receiver: { receive(from: NodeId, message: T): void },
-    readonly message: T,
-  ) {}
+    network: SimulatedNetwork,
+    from: NodeId,
+    to: NodeId,
+    receiver: { receive(from: NodeId, message: T): void },
+    message: T,
+  ) {
+    this.network = network;
+    this.from = from;
+    this.to = to;
+    this.receiver = receiver;
+    this.message = message;
+  }
 
   fire(): void {
     this.network.deliver(this);

@@ -20,6 +20,7 @@ interface View {
  * a whole request, although the other partitions are written.
  */
 export class FakeBrokers {
+  readonly kafka: FakeKafka;
   /** The brokers that the cluster has not dropped. */
   live = [1, 2, 3];
   /** The topics that refuse a record without a key. */
@@ -31,7 +32,9 @@ export class FakeBrokers {
   readonly #lastBatches = new WeakMap<object, Map<string, { epoch: number; from: number; to: number; at: string }>>();
   #producerIds = 0;
 
-  constructor(readonly kafka: FakeKafka) {}
+  constructor(kafka: FakeKafka) {
+    this.kafka = kafka;
+  }
 
   /** Makes a broker miss all changes for a while. */
   lag(nodeId: number, ms: number): void {

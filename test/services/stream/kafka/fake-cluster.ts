@@ -8,12 +8,15 @@ function refuse(type: string): never {
 
 /** Two brokers. As in kafkajs, the error of one partition fails a whole request. */
 export class FakeCluster implements Cluster {
+  readonly kafka: FakeKafka;
   isConnected = false;
   /** The leader's node id for each partition, the same in all topics; -1 for no leader. */
   leaders = [1, 1, 1];
   readonly fetches: Parameters<Broker['fetch']>[0][] = [];
 
-  constructor(readonly kafka: FakeKafka) {}
+  constructor(kafka: FakeKafka) {
+    this.kafka = kafka;
+  }
 
   connect = async () => void (this.isConnected = true);
   disconnect = async () => void (this.isConnected = false);

@@ -20,6 +20,7 @@ function refuse(type: string): never {
  * until all members have joined, and commits are accepted until then.
  */
 export class FakeCoordinator {
+  readonly kafka: FakeKafka;
   readonly members = new Map<string, Member>();
   /** The brokers that accept connections, but never answer. */
   readonly frozen = new Set<number>();
@@ -36,7 +37,9 @@ export class FakeCoordinator {
   #assignments = deferred<Map<string, Uint8Array>>();
   #ids = 0;
 
-  constructor(readonly kafka: FakeKafka) {}
+  constructor(kafka: FakeKafka) {
+    this.kafka = kafka;
+  }
 
   /** Moves the group to another broker, which restarts the sessions and has no pending joins. */
   moveTo(nodeId: number): void {

@@ -24,6 +24,7 @@ type Config = Parameters<Kafka.KafkaClient['consumer']>[0];
  * new member gets all partitions.
  */
 export class FakeKafka implements Kafka.KafkaClient {
+  readonly clock: Clock;
   readonly topics = new Map<string, Partition[]>();
   /** Committed offsets, by group and then by partition. */
   readonly offsets = new Map<string, Map<number, { offset: string; metadata: string | null }>>();
@@ -40,7 +41,9 @@ export class FakeKafka implements Kafka.KafkaClient {
   readonly cluster = new FakeCluster(this);
   readonly brokers = new FakeBrokers(this);
 
-  constructor(readonly clock: Clock) {}
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
 
   /** Lets group members send their own requests, as kafkajs does, and returns the brokers that answer them. */
   offerCoordinator(): FakeCoordinator {
@@ -153,6 +156,9 @@ export class FakeKafka implements Kafka.KafkaClient {
 }
 
 class FakeConsumer {
+  readonly kafka: FakeKafka;
+  readonly config: Config;
+  readonly memberId: string;
   readonly client: Kafka.KafkaConsumer;
   /** Whether the consumer is cut off, so that heartbeats and fetches get no response. */
   isCut = false;
@@ -163,11 +169,10 @@ class FakeConsumer {
   #eachBatch!: Parameters<Kafka.KafkaConsumer['run']>[0]['eachBatch'];
   #isRebalancing = false;
 
-  constructor(
-    readonly kafka: FakeKafka,
-    readonly config: Config,
-    readonly memberId: string,
-  ) {
+  constructor(kafka: FakeKafka, config: Config, memberId: string) {
+    this.kafka = kafka;
+    this.config = config;
+    this.memberId = memberId;
     const methods: Partial<Kafka.KafkaConsumer> = {
       on: (event: string, listener) => this.#events.on(event, listener),
       subscribe: async ({ topics }) => void (this.#topic = topics[0]!),

@@ -17,12 +17,15 @@ const matches = (filter: string, subject: string): boolean =>
   filter.endsWith('*') ? subject.startsWith(filter.slice(0, -1)) : filter === subject;
 
 class FakeStream {
+  public config: StreamConfig;
   messages: StoredMessage[] = [];
   #last = 0;
   #lastId = '';
   readonly #ids = new Map<string, number>();
 
-  constructor(public config: StreamConfig) {}
+  constructor(config: StreamConfig) {
+    this.config = config;
+  }
 
   get state() {
     const { messages } = this;
@@ -60,12 +63,15 @@ class FakeStream {
  * by itself.
  */
 export class FakeJetStream {
+  readonly clock: Clock;
   readonly streams = new Map<string, FakeStream>();
   /** Called before each message is stored. If it throws, the message is lost. */
   beforePublish: (id: string) => void = () => {};
   readonly #listeners = new Set<(hint: string) => void>();
 
-  constructor(readonly clock: Clock) {}
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
 
   /** Opens a connection for one engine. */
   connect(): Server {

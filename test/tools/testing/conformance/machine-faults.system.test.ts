@@ -23,7 +23,11 @@ type ToyInput = Input<Message, Command>;
 type ToyEffects = Effects<Message, string, number>;
 
 class Toy implements Machine<Message, Command, string, number, State> {
-  constructor(protected readonly data: State) {}
+  protected readonly data: State;
+
+  constructor(data: State) {
+    this.data = data;
+  }
 
   get wakeAt(): number {
     return this.data.wakeAt;

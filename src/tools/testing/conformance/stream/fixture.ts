@@ -43,14 +43,23 @@ export function dataOfSize(bytes: number): string {
 
 /** Two engines on the same data, and an unused stream name. `engine` writes, and `other` reads. */
 export class StreamFixture {
+  readonly engine: Engine.StreamEngine;
+  readonly other: Engine.StreamEngine;
+  readonly name: string;
+  private readonly settings: { readonly clock: Clock; readonly timeoutMs: number; readonly partitions: number };
   #nextId = 0;
 
   constructor(
-    readonly engine: Engine.StreamEngine,
-    readonly other: Engine.StreamEngine,
-    readonly name: string,
-    private readonly settings: { readonly clock: Clock; readonly timeoutMs: number; readonly partitions: number },
-  ) {}
+    engine: Engine.StreamEngine,
+    other: Engine.StreamEngine,
+    name: string,
+    settings: { readonly clock: Clock; readonly timeoutMs: number; readonly partitions: number },
+  ) {
+    this.engine = engine;
+    this.other = other;
+    this.name = name;
+    this.settings = settings;
+  }
 
   get clock(): Clock {
     return this.settings.clock;

@@ -10,6 +10,8 @@ import type { StreamFixture, StreamTest } from './fixture.ts';
 
 /** Test members of a consumer group, each of which holds its partitions and does nothing else. */
 class GroupMembers {
+  readonly fixture: StreamFixture;
+  readonly stream: StreamInfo;
   /** The current assignment of each partition. */
   readonly assignments = new Map<number, Assignment & { readonly id: string }>();
   /** Invariant violations observed so far. */
@@ -17,10 +19,10 @@ class GroupMembers {
   readonly #memberships = new Map<string, { close(): Promise<void> }>();
   readonly #tokens = new Map<number, { readonly id: string; readonly token: bigint }>();
 
-  constructor(
-    readonly fixture: StreamFixture,
-    readonly stream: StreamInfo,
-  ) {}
+  constructor(fixture: StreamFixture, stream: StreamInfo) {
+    this.fixture = fixture;
+    this.stream = stream;
+  }
 
   async join(id: string, engine: StreamEngine): Promise<void> {
     const run = async (assignment: Assignment): Promise<void> => {
