@@ -20,7 +20,6 @@ export default {
         'test/e2e/browser/page.ts',
         'test/stress/mutation/vitest.config.ts',
         'test/tooling/first-calls.ts',
-        'test/support/loader/*.js',
         'test/services/app/hosted-program.ts',
         'test/compat/{check,data/freeze,mixed/scenarios/*}.mjs',
         'test/compat/lib/{server-keeper.ts,*.mjs}',

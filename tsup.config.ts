@@ -1,16 +1,15 @@
-import { resolve } from 'node:path';
 import { defineConfig } from 'tsup';
 import { buildCommonJs } from './scripts/build/commonjs.js';
 import { entries, optionalPackages, programs } from './scripts/entries.js';
 import { filesOfThePage } from './scripts/build/files-of-the-page.js';
 import { mergeChunks } from './scripts/build/merge-chunks.js';
 
-const root = resolve('src/index.ts');
-
 export default defineConfig({
   entry: Object.fromEntries([...entries, ...programs].map(({ key, source }) => [key, source])),
   format: 'esm',
-  target: 'es2022',
+  target: 'node26',
+  // Safari has `using` only since version 27.3.
+  esbuildOptions: (options) => void (options.supported = { using: false }),
   platform: 'node',
   removeNodeProtocol: false,
   external: optionalPackages, // otherwise a copy of each would be in the package
@@ -35,15 +34,5 @@ export default defineConfig({
   esbuildPlugins: [
     filesOfThePage,
     mergeChunks,
-    {
-      // The root keeps its `export * as raft from './entries/raft.js'` as they are. Built in, each namespace becomes an
-      // object that is filled when a shared chunk loads, and no bundler could drop anything from any entry any more.
-      name: 'namespaces-of-the-root',
-      setup(build) {
-        build.onResolve({ filter: /^\.\// }, ({ importer, path }) =>
-          importer === root ? { path, external: true } : undefined,
-        );
-      },
-    },
   ],
 });

@@ -2,19 +2,13 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type UserWorkspaceConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
-import { groupBy } from './src/base/collections/grouped.ts';
 import { budget, isThorough } from './test/support/budget.ts';
 import { groupOf, ISOLATED_GROUP, suiteOfFile, suitesOf, testFiles, type Suite } from './test/support/suites.ts';
 
-// Vitest's reporter needs this function, also when `npm run matrix` runs it on Node.js 20. The workers do not get it.
-if (!('groupBy' in Map)) Object.assign(Map, { groupBy });
-
 const suites = suitesOf(process.env['TEST_SUITE']);
-// Node.js loads the modules itself, by test/support/loader. Vite takes much longer to load them, and turns each use of an import into a
-// call of a getter. But only Vite can measure coverage and watch files.
+// Node.js loads the modules itself. Vite takes much longer to load them, and turns each use of an import into a call of a
+// getter. But only Vite can measure coverage and watch files.
 const needsVite = !process.argv.includes('run') || process.argv.some((argument) => argument.startsWith('--coverage'));
-// Short tests spend a quarter of their time in V8's optimizer, on code that soon stops running. Only Node.js 20 has this flag.
-const lateOptimizing = process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : [];
 // Workers allocate fast, and all cores are busy. A larger heap and no helper threads save a tenth of the CPU time.
 const lessCollecting = [
   '--min-semi-space-size=32',
@@ -42,11 +36,9 @@ const projectOf = (suite: Suite, group: string): UserWorkspaceConfig => ({
     include: files.filter((file) => file.suite === suite && file.group === group).map(({ path }) => path),
     env: { TEST_SERVERS: suite === 'quick' ? 'hidden' : (process.env['TEST_SERVERS'] ?? 'required') },
     experimental: { viteModuleRunner: needsVite, nodeLoader: false },
-    setupFiles: [...(needsVite ? [] : ['test/support/loader/setup.js']), 'test/support/setup.ts'],
-    sequence: { setupFiles: 'list' },
+    setupFiles: ['test/support/setup.ts'],
     // Tests let many things fail to which nobody listens. Those that are about warnings catch them before Node.js prints them.
-    // Node.js 26 warns of `module.register` (DEP0205), but Node.js 20 has nothing else.
-    execArgv: ['--disable-warning=QuorateWarning', '--disable-warning=DEP0205', ...lateOptimizing, ...lessCollecting],
+    execArgv: ['--disable-warning=QuorateWarning', '--conditions=quorate-source', ...lessCollecting],
     // Far longer than any needs: on a busy machine what explores or simulates may take five times as long as on an idle one.
     testTimeout: budget(120_000, 300_000),
     // Hooks start servers and remove folders, which takes seconds while the disk is busy.

@@ -1,10 +1,9 @@
 /**
- * The main primitives by name, as in `import { HashRing, RaftNode } from 'quorate'`, and namespaces for most modules
- * that run anywhere. Tree-shaking works as well for these named imports as for subpath imports, but esbuild bundles a
- * namespace in full.
+ * The primitives, as in `import { HashRing, RaftNode } from 'quorate'`. Tree-shaking works as well for these imports as
+ * for those from a subpath.
  *
- * Modules that need Node.js have only a subpath: `quorate/transport/tcp`, `quorate/storage/file`, `quorate/id/node` and
- * others. The test tools are in `quorate/testing` and `quorate/state/testing`.
+ * Everything else has only a subpath: the services, such as `quorate/jobs`; the modules that need Node.js, such as
+ * `quorate/transport/tcp` and `quorate/storage/file`; and the test tools in `quorate/testing`.
  *
  * @module quorate
  */
@@ -298,52 +297,3 @@ export {
   type QuorateErrorOptions,
   type Transport,
 } from './entries/core.ts';
-
-// Whole modules
-export * as balancer from './entries/balancer.ts';
-export * as balancerLayers from './entries/balancer/layers.ts';
-export * as cache from './entries/cache.ts';
-export * as fleetCache from './entries/cache/fleet.ts';
-export * as clock from './entries/clock.ts';
-export * as causalBroadcast from './entries/clock/broadcast.ts';
-export * as codec from './entries/codec.ts';
-export * as config from './entries/config.ts';
-export * as coordination from './entries/coordination.ts';
-export * as embeddedCoordination from './entries/coordination/embedded.ts';
-export * as core from './entries/core.ts';
-export * as detector from './entries/detector.ts';
-export * as heartbeats from './entries/detector/heartbeats.ts';
-export * as health from './entries/health.ts';
-export * as http from './entries/http.ts';
-export * as hashing from './entries/hashing.ts';
-export * as host from './entries/host.ts';
-export * as sessions from './entries/host/sessions.ts';
-export * as id from './entries/id.ts';
-export * as jobs from './entries/jobs.ts';
-export * as jobsEmbedded from './entries/jobs/embedded.ts';
-export * as membership from './entries/membership.ts';
-export * as merge from './entries/merge.ts';
-export * as mergeReplica from './entries/merge/replica.ts';
-export * as mergeRanges from './entries/merge/ranges.ts';
-export * as metrics from './entries/metrics.ts';
-export * as quorum from './entries/quorum.ts';
-export * as paxos from './entries/paxos.ts';
-export * as primaryBackup from './entries/primary-backup.ts';
-export * as raft from './entries/raft.ts';
-export * as replicas from './entries/replicas.ts';
-export * as resilience from './entries/resilience.ts';
-export * as rpc from './entries/rpc.ts';
-export * as rpcHttp from './entries/rpc/http.ts';
-export * as sessionToken from './entries/session-token.ts';
-export * as shards from './entries/shards.ts';
-export * as state from './entries/state.ts';
-export * as stream from './entries/stream.ts';
-export * as streamEmbedded from './entries/stream/embedded.ts';
-export * as memoryStorage from './entries/storage/memory.ts';
-export * as transaction from './entries/transaction.ts';
-export * as commit from './entries/transaction/commit.ts';
-export * as customTransport from './entries/transport/custom.ts';
-export * as memoryTransport from './entries/transport/memory.ts';
-export * as webSocketTransport from './entries/transport/websocket.ts';
-export * as workerTransport from './entries/transport/worker.ts';
-export * as zab from './entries/zab.ts';

@@ -21,7 +21,7 @@ export class Scratch {
     // Detached, because Ctrl-C signals the whole process group and the sweeper must survive to clean up.
     this.#sweeper = fork(fileURLToPath(new URL('./sweeper.ts', import.meta.url)), [this.directory], {
       detached: true,
-      execArgv: ['--import', import.meta.resolve('tsx')], // do not inherit this process's flags
+      execArgv: [], // do not inherit this process's flags
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
   }

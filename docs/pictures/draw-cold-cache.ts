@@ -1,6 +1,6 @@
 /**
  * Draws `cold-cache.svg`: the loads that a source has not answered after a cache in front of it was emptied, with and without coalescing. A
- * run on virtual time. Run: npx tsx docs/pictures/draw-cold-cache.ts
+ * run on virtual time. Run: node docs/pictures/draw-cold-cache.ts
  */
 import {
   coldCache,

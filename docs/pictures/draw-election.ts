@@ -1,6 +1,6 @@
 /**
  * Draws `election.svg`: runs three Raft machines, from the start to the first applied command, and draws what they did.
- * A message takes 1 ms and a write 2 ms. Run: npx tsx docs/pictures/draw-election.ts
+ * A message takes 1 ms and a write 2 ms. Run: node docs/pictures/draw-election.ts
  */
 import { NOTHING, type Input, type NodeId } from 'quorate/core';
 import {

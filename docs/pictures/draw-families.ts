@@ -1,4 +1,4 @@
-/** Draws `families.svg` from the order that lint holds. Run: npx tsx docs/pictures/draw-families.ts */
+/** Draws `families.svg` from the order that lint holds. Run: node docs/pictures/draw-families.ts */
 import { families } from '../../scripts/checks/families.js';
 import { Picture } from './svg.ts';
 

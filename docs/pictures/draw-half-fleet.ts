@@ -1,6 +1,6 @@
 /**
  * Draws `half-fleet.svg`: which part of requests fails while half of a fleet of 100 is dead, by what keeps requests from dead
- * nodes. A seeded run on virtual time. Run: npx tsx docs/pictures/draw-half-fleet.ts
+ * nodes. A seeded run on virtual time. Run: node docs/pictures/draw-half-fleet.ts
  */
 import {
   DEAD_SECONDS,

@@ -1,6 +1,6 @@
 /**
  * Takes `inspect-saga.png`: the status page for a saga whose compensation keeps failing. Needs Chromium.
- * Run: npx tsx docs/pictures/draw-inspect-saga.ts
+ * Run: node docs/pictures/draw-inspect-saga.ts
  */
 import { openApp } from 'quorate/app';
 import { openInspection } from 'quorate/inspect/node';

@@ -1,6 +1,6 @@
 /**
  * Takes `inspect.png`: the page of quorate/inspect for a store of three members, of which one is down. Needs Chromium, and the ports 4901 to 4903.
- * Run: npx tsx docs/pictures/draw-inspect.ts
+ * Run: node docs/pictures/draw-inspect.ts
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
  * Draws `linearizability.svg`: a history of a register that is not linearizable, as `renderTimeline` shows it.
- * Run: npx tsx docs/pictures/draw-linearizability.ts
+ * Run: node docs/pictures/draw-linearizability.ts
  */
 import { writeFileSync } from 'node:fs';
 import {

@@ -1,6 +1,6 @@
 /**
  * Draws `membership-quality.svg`: how often members that are well are taken for failed, for how soon all know of a crash, by a group with
- * SWIM and by heartbeats from each to each that send as many messages. Seeded runs. Run: npx tsx docs/pictures/draw-membership.ts
+ * SWIM and by heartbeats from each to each that send as many messages. Seeded runs. Run: node docs/pictures/draw-membership.ts
  */
 import type { Machine, NodeId } from 'quorate/core';
 import { FixedTimeout } from 'quorate/detector';

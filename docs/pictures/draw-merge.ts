@@ -1,6 +1,6 @@
 /**
  * Draws `merge.svg`: the values of six replicas that are cut into two halves, which both go on writing, and that are joined
- * again. A seeded run on virtual time. Run: npx tsx docs/pictures/draw-merge.ts
+ * again. A seeded run on virtual time. Run: node docs/pictures/draw-merge.ts
  */
 import { seededRandom } from 'quorate/core';
 import { counter, set } from 'quorate/merge';

@@ -1,6 +1,6 @@
 /**
  * Draws `overload-....svg`: how many calls of users are answered in each second of an overload, with and without the parts of
- * `quorate/resilience`. Seeded runs on virtual time. Run: npx tsx docs/pictures/draw-overload.ts
+ * `quorate/resilience`. Seeded runs on virtual time. Run: node docs/pictures/draw-overload.ts
  */
 import {
   overload,

@@ -1,4 +1,4 @@
-/** Draws `performance.svg` from the summary table of `performance.md`. Run: npx tsx docs/pictures/draw-performance.ts */
+/** Draws `performance.svg` from the summary table of `performance.md`. Run: node docs/pictures/draw-performance.ts */
 import { readFileSync } from 'node:fs';
 import { Picture } from './svg.ts';
 

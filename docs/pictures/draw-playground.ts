@@ -1,6 +1,6 @@
 /**
  * Takes `playground.png`: the playground with a run of five servers, in which the first leader was stopped. Needs Debian's package
- * `chromium`. Run: npx tsx docs/pictures/draw-playground.ts
+ * `chromium`. Run: node docs/pictures/draw-playground.ts
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

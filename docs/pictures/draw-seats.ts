@@ -1,6 +1,6 @@
 /**
  * Takes `seats.png`: the page of `examples/seats` on three members, while several users book. Needs Debian's package `chromium`.
- * Run: npx tsx docs/pictures/draw-seats.ts
+ * Run: node docs/pictures/draw-seats.ts
  */
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';

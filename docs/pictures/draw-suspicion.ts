@@ -1,6 +1,6 @@
 /**
  * Draws `suspicion.svg`: the suspicion of three detectors while heartbeats come with delays, one is lost, and then the
- * process dies. A seeded run. Run: npx tsx docs/pictures/draw-suspicion.ts
+ * process dies. A seeded run. Run: node docs/pictures/draw-suspicion.ts
  */
 import { seededRandom } from 'quorate/core';
 import { ChenNfdE, FixedTimeout, LogisticPhi, type FailureDetector } from 'quorate/detector';

@@ -177,7 +177,7 @@ async function run(directory: string, print: (text: string, event: object) => vo
 
 function describe(): Command {
   return strict(
-    new Command('node --import tsx examples/change-members/main.ts')
+    new Command('node examples/change-members/main.ts')
       .description('Exchanges all members of a cluster while a client proposes commands, which all of them count.')
       .option('--json', 'one JSON object a line', false)
       .addHelpText(

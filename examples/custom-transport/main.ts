@@ -44,7 +44,7 @@ async function ask(requests: Requests, request: KvRequest): Promise<unknown> {
 const ports = connectAll([...SERVERS, CLIENT]);
 const workers = SERVERS.map((id) => {
   const workerData: ServerData = { id, servers: SERVERS, ports: ports.get(id)! };
-  return new Worker(new URL('./worker.js', import.meta.url), {
+  return new Worker(new URL('./server.ts', import.meta.url), {
     workerData,
     transferList: Object.values(workerData.ports),
   });

@@ -20,7 +20,7 @@ export interface Options {
  * @throws UsageError
  */
 export function parseOptions(args: readonly string[]): Options {
-  const program = strict(new Command('node --import tsx examples/fleet/main.ts'))
+  const program = strict(new Command('node examples/fleet/main.ts'))
     .description(
       'Starts fifty processes that form a group, and draws who thinks what of whom while some are killed or cut off.',
     )

@@ -55,7 +55,7 @@ export function parseFaultOptions(example: FaultExampleInfo, args: readonly stri
     throw new InvalidArgumentError(`It must be all, or some of ${all.join(', ')}, with commas.`);
   };
   const lines = Object.entries(example.faults).map(([name, { what }]) => `  ${name.padEnd(9)}${what}`);
-  const program = new Command(`node --import tsx examples/${example.folder}/main.ts`)
+  const program = new Command(`node examples/${example.folder}/main.ts`)
     .description(`${example.description} Type the name of a fault to switch it on or off, and see what fails.`)
     .option('--faults <names>', 'switch these on one after the other, then end: names with commas, or all', names, [])
     .option('--seconds <n>', 'how long each of them lasts, 1 to 600', upTo(600), 4)

@@ -26,7 +26,7 @@ export function parseOptions(args: readonly string[]): Options {
 
 function describe(): Command {
   return strict(
-    new Command('node --import tsx examples/kubernetes-store/main.ts')
+    new Command('node examples/kubernetes-store/main.ts')
       .description(
         'Runs kube-apiserver on three quorate members, and kills their leader while objects are written and watched.',
       )

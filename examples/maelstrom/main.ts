@@ -34,7 +34,7 @@ interface Counts {
 
 function describe(): Command {
   return strict(
-    new Command('node --import tsx examples/maelstrom/main.ts')
+    new Command('node examples/maelstrom/main.ts')
       .description("Runs a Maelstrom workload on a faulty network, and checks the nodes' replies.")
       .addArgument(new Argument('<workload>').choices(Object.keys(WORKLOADS)))
       .option('--nodes <n>', 'the number of nodes, 3 to 9', wholeNumber(3, 9), 3)

@@ -32,7 +32,7 @@ function parseOptions(args: readonly string[]): Options {
     if (/^(embedded$|(postgres(ql)?|nats|rediss?):\/\/)/.test(text)) return text;
     throw new InvalidArgumentError('It must be embedded, or begin with postgres://, nats:// or redis://.');
   };
-  const program = new Command('node --import tsx examples/orders/main.ts')
+  const program = new Command('node examples/orders/main.ts')
     .description('Orders as events, with kills and a rebuilt projection. You may kill its processes too.')
     .option('--engine <url>', 'in place of the one in engine.ts', engine, ENGINE)
     .option('--kills <n>', 'how many kills at random follow the three of the rebuild', upTo(1e6), 1)

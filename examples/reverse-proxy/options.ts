@@ -22,7 +22,7 @@ export function parseOptions(args: readonly string[]): Options {
 
 function describe(): Command {
   return strict(
-    new Command('node --import tsx examples/reverse-proxy/main.ts')
+    new Command('node examples/reverse-proxy/main.ts')
       .description('A reverse proxy before three servers that are killed and come back, while requests go on.')
       .option('--rate <n>', 'requests a second, 1 to 1000', upTo(1000), 200)
       .option('--seconds <n>', 'how long, 1 to 3600', upTo(3600), 10)

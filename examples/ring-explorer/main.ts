@@ -29,7 +29,7 @@ function number(min: number, max: number): (text: string) => number {
 }
 
 function parse(): Flags {
-  const program = new Command('node --import tsx examples/ring-explorer/main.ts')
+  const program = new Command('node examples/ring-explorer/main.ts')
     .description('Compares how keys are placed on nodes, and draws a ring.')
     .option('--nodes <count>', 'how many nodes', number(2, 1000), 10)
     .option('--keys <count>', 'how many keys', number(1, 10_000_000), 500_000)

@@ -23,7 +23,7 @@ export function parseOptions(args: readonly string[]): Options {
 
 function describe(): Command {
   return strict(
-    new Command('node --import tsx examples/rolling-restart/main.ts')
+    new Command('node examples/rolling-restart/main.ts')
       .description('Restarts three HTTP servers with a new version, one after the other, while requests go on.')
       .option('--rate <n>', 'requests a second, 1 to 1000', rate, 200)
       .option('--break-last', 'the new version does not get well on the last server, so that all go back', false)

@@ -21,7 +21,7 @@ const QUIET_CALLS = 500;
 /** How long the check waits for the last holds to expire, in milliseconds. */
 const EXPIRY_TIMEOUT_MS = 60_000;
 
-const program = new Command('node --import tsx examples/seats/main.ts')
+const program = new Command('node examples/seats/main.ts')
   .description('Sells seats on three members during a rolling release and a rolling rollback.')
   .option('--json', 'one JSON object a line', false)
   .addHelpText('after', '\nFor a page with a seat map, run examples/seats/serve.ts.')

@@ -15,7 +15,7 @@ const COMMANDS = `Type a command:
   rollback  restart each member with release 1
   quit      stop all members and delete their data`;
 
-const program = new Command('node --import tsx examples/seats/serve.ts')
+const program = new Command('node examples/seats/serve.ts')
   .description('Starts three members, and serves a page on which you book seats.')
   .addHelpText('after', `\n${COMMANDS}`);
 

@@ -24,7 +24,7 @@ export function parseOptions(args: readonly string[]): Options {
 
 function describe(): Command {
   return strict(
-    new Command('node --import tsx examples/supervised/main.ts')
+    new Command('node examples/supervised/main.ts')
       .description('Runs three members of a store under load, and deploys a version that fails after a while.')
       .option(
         '--fails-after <seconds>',

@@ -9,8 +9,6 @@ const SHARED = [
   'package-lock.json',
   'vitest.config.ts',
   'test/support/setup.ts',
-  'test/support/loader/setup.js',
-  'test/support/loader/hooks.js',
 ];
 
 const IMPORT = /^(?:import|export) (?!type )(?:([^';]*?) from )?'([^']+)'|\bimport\('([^']+)'\)/gm;
@@ -36,7 +34,7 @@ function namesIn(clause: string | undefined, side: 0 | -1): string[] | undefined
 }
 
 /**
- * The files that a module imports. `x.js` stands for `x.ts` too, and the file may have been deleted.
+ * The files that a module imports. They may have been deleted.
  *
  * @param wanted - set for a file of `src/entries`, which only re-exports: the names that its importer uses
  */
@@ -45,9 +43,9 @@ function importsOf(file: string, read: ReadFile, wanted?: readonly string[]): st
     if (wanted !== undefined && namesIn(clause, -1)?.some((name) => wanted.includes(name)) === false) return [];
     const path = dynamic.startsWith('.') ? posix.join(posix.dirname(file), dynamic) : sources.get(dynamic);
     if (path === undefined) return [];
-    const [source, names] = [path.replace(/\.js$/, '.ts'), namesIn(clause, 0)];
-    if (names === undefined || !source.startsWith('src/entries/')) return [path, source];
-    return [`${source}${ONLY_ITSELF}`, ...importsOf(source, read, names)];
+    const names = namesIn(clause, 0);
+    if (names === undefined || !path.startsWith('src/entries/')) return [path];
+    return [`${path}${ONLY_ITSELF}`, ...importsOf(path, read, names)];
   });
 }
 

@@ -40,7 +40,7 @@ export function isGuideTest(file: string): boolean {
 /** Whether a test file collects the warnings of its process, itself or through a helper in its folder. */
 function collectsWarnings(file: URL): boolean {
   const text = readFileSync(file, 'utf8');
-  const helpers = Array.from(text.matchAll(/from '(\.\/[\w/-]+)\.js'/g), ([, name]) => new URL(`${name}.ts`, file))
+  const helpers = Array.from(text.matchAll(/from '(\.\/[\w/-]+\.ts)'/g), ([, name]) => new URL(name!, file))
     .filter((helper) => existsSync(helper))
     .map((helper) => readFileSync(helper, 'utf8'));
   return [text, ...helpers].some((source) => /catchWarnings\(|emitWarning|on(ce)?\('warning'/.test(source));

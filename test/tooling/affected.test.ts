@@ -3,13 +3,13 @@ import { affectedTests } from '../support/affected.ts';
 
 const FILES: Record<string, string> = {
   'src/entries/raft.ts':
-    "export { Node } from '../raft/node.js';\nexport { Other } from '../raft/other.js';\nexport type { Options } from '../raft/options.js';",
-  'src/raft/node.ts': "import {\n  a,\n  type B,\n} from './log.js';\nconst late = () => import('./late.js');",
-  'src/raft/log.ts': "import './node.js';\nreadFileSync(path);",
-  'test/support/setup.ts': "import { seed } from '../../src/random.js';\nreadFileSync(path);",
+    "export { Node } from '../raft/node.ts';\nexport { Other } from '../raft/other.ts';\nexport type { Options } from '../raft/options.ts';",
+  'src/raft/node.ts': "import {\n  a,\n  type B,\n} from './log.ts';\nconst late = () => import('./late.ts');",
+  'src/raft/log.ts': "import './node.ts';\nreadFileSync(path);",
+  'test/support/setup.ts': "import { seed } from '../../src/random.ts';\nreadFileSync(path);",
   'test/raft.test.ts': "import { Node as RaftNode } from 'quorate/raft';",
-  'test/ring.test.ts': "import { Ring } from '../src/ring.js';",
-  'test/cli.test.ts': "import { run } from './run.js';",
+  'test/ring.test.ts': "import { Ring } from '../src/ring.ts';",
+  'test/cli.test.ts': "import { run } from './run.ts';",
   'test/run.ts': "import { spawn } from 'node:child_process';",
 };
 const TESTS = ['test/raft.test.ts', 'test/ring.test.ts', 'test/cli.test.ts'];

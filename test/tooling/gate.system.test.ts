@@ -53,7 +53,7 @@ describe('the CI script', () => {
 
 describe('a missing server', () => {
   const withoutServers = (...args: readonly string[]) =>
-    spawnSync(process.execPath, ['--import', 'tsx', ...args], {
+    spawnSync(process.execPath, ['--conditions=quorate-source', ...args], {
       env: { PATH: '', XDG_CACHE_HOME: '/nonexistent', TEST_SERVERS: 'required' },
       encoding: 'utf8',
     });

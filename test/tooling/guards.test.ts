@@ -31,7 +31,7 @@ it('a loop of promises that never uses a clock kills its worker, and the output 
     const { watchEventLoop } = await import('./test/support/busy-loops.ts');
     watchEventLoop('the spinning test', 500);
     for (;;) await null;`;
-  const flags = ['--import', './test/support/loader/register.js', '--input-type=module', '--eval', program];
+  const flags = ['--input-type=module', '--eval', program];
   const { status, stderr } = spawnSync(process.execPath, flags, { encoding: 'utf8' });
   expect([status === 0, stderr]).toEqual([false, expect.stringMatching(/a busy loop .* in the spinning test/)]);
 });

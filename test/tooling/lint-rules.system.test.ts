@@ -81,15 +81,15 @@ describe('lint rules for determinism', () => {
 
 describe('lint rules for import direction', () => {
   it.each([
-    ['base/core/options.ts', '../id/gpid.js'],
-    ['base/quorum/tally.ts', '../codec/bytes.js'],
-    ['io/driver/driver.ts', '../../replication/raft/node.js'],
-    ['io/transport/tcp/frames.ts', '../../requests/request.js'],
-    ['replication/raft/machine.ts', '../paxos/ballot.js'],
-    ['replication/raft/machine.ts', '../../tools/testing/virtual-clock.js'],
-    ['replication/raft/machine.ts', '../../entries/core.js'],
-    ['traffic/detector/phi.ts', '../balancer/balancer.js'],
-    ['traffic/unlisted/any.ts', '../../base/core/errors.js'],
+    ['base/core/options.ts', '../id/gpid.ts'],
+    ['base/quorum/tally.ts', '../codec/bytes.ts'],
+    ['io/driver/driver.ts', '../../replication/raft/node.ts'],
+    ['io/transport/tcp/frames.ts', '../../requests/request.ts'],
+    ['replication/raft/machine.ts', '../paxos/ballot.ts'],
+    ['replication/raft/machine.ts', '../../tools/testing/virtual-clock.ts'],
+    ['replication/raft/machine.ts', '../../entries/core.ts'],
+    ['traffic/detector/phi.ts', '../balancer/balancer.ts'],
+    ['traffic/unlisted/any.ts', '../../base/core/errors.ts'],
   ])('forbids %s from importing %s', async (file, from) => {
     for (const code of [`export * from '${from}';`, `import type { T } from '${from}';\nexport type U = T;`])
       expect(await rulesBrokenBy(`src/${file}`, code)).toEqual(['quorate/imports-point-down']);
@@ -97,20 +97,20 @@ describe('lint rules for import direction', () => {
 
   it.each([
     ['src/replication/raft/machine.ts', 'quorate/core'],
-    ['examples/replicated-kv/main.ts', '../../src/entries/raft.js'],
-    ['bench/suites/raft-core.ts', '../../src/entries/raft.js'],
+    ['examples/replicated-kv/main.ts', '../../src/entries/raft.ts'],
+    ['bench/suites/raft-core.ts', '../../src/entries/raft.ts'],
   ])('forbids %s from importing %s', async (file, from) => {
     expect(await rulesBrokenBy(file, `export * from '${from}';`)).toEqual([imports]);
   });
 
   it.each([
-    ['src/base/quorum/tally.ts', '../core/errors.js'],
-    ['src/io/transport/tcp/frames.ts', '../links.js'],
-    ['src/replication/raft/node.ts', '../log/log-host.js'],
-    ['src/replication/raft/node.ts', '../../io/storage/memory.js'],
-    ['src/entries/raft.ts', '../replication/raft/node.js'],
+    ['src/base/quorum/tally.ts', '../core/errors.ts'],
+    ['src/io/transport/tcp/frames.ts', '../links.ts'],
+    ['src/replication/raft/node.ts', '../log/log-host.ts'],
+    ['src/replication/raft/node.ts', '../../io/storage/memory.ts'],
+    ['src/entries/raft.ts', '../replication/raft/node.ts'],
     ['examples/replicated-kv/main.ts', 'quorate/transport/tcp'],
-    ['test/replication/raft/machine.test.ts', '../../../src/replication/raft/machine.js'],
+    ['test/replication/raft/machine.test.ts', '../../../src/replication/raft/machine.ts'],
   ])('allows %s to import %s', async (file, from) => {
     expect(await rulesBrokenBy(file, `export * from '${from}';`)).toEqual([]);
   });

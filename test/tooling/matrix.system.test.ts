@@ -157,8 +157,8 @@ describe("the matrix's child processes", () => {
 
 describe('npm run matrix', () => {
   function start(...args: readonly string[]): { child: ChildProcess; ended: Promise<Record<string, unknown>> } {
-    const env = { ...process.env, TMPDIR: folder, TSX_DISABLE_CACHE: '1' };
-    const child = spawn(process.execPath, ['--import', 'tsx', 'scripts/matrix/main.ts', ...args], { env });
+    const env = { ...process.env, TMPDIR: folder };
+    const child = spawn(process.execPath, ['--conditions=quorate-source', 'scripts/matrix/main.ts', ...args], { env });
     let [stdout, stderr] = ['', ''];
     child.stdout.on('data', (data: Buffer) => (stdout += data.toString()));
     child.stderr.on('data', (data: Buffer) => (stderr += data.toString()));

@@ -13,7 +13,6 @@ import { CHECKOUT, COMPAT } from './environment.mjs';
 export async function startServer(kind) {
   const keeper = fork(join(COMPAT, 'lib/server-keeper.ts'), [kind], {
     cwd: CHECKOUT,
-    execArgv: ['--import', 'tsx'],
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
   const answer = async () => {

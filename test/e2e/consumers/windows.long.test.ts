@@ -67,7 +67,7 @@ it('the demo survives two kills and loses nothing', { timeout: TIMEOUT_MS }, asy
     bundle: true,
     platform: 'node',
     format: 'esm',
-    tsconfig: 'tsconfig.run.json',
+    tsconfigRaw: {}, // without `paths`, the public names lead to the built package
     target: 'es2022',
     external: ['quorate'],
     banner: { js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url);" },

@@ -1,11 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import { resolve } from 'node:path';
 import { MessageChannel } from 'node:worker_threads';
 import { describe, expect, it } from 'vitest';
 import { PortTransport } from '../../../examples/custom-transport/port-transport.ts';
 import { transportCases, type TransportNetwork } from '../../../src/entries/testing.ts';
-import { isThorough } from '../../support/budget.ts';
-import { bundledForTests } from '../process/bundle.ts';
 import { runCases } from '../../tools/testing/conformance/run-cases.ts';
 
 /** Runs all transports in one thread: a port behaves the same wherever its other end is. */
@@ -49,19 +46,9 @@ describe('a transport over message ports', () => {
 
 describe('the custom-transport example', () => {
   const OUTPUT = 'stored 20 values on a, b, c, each in a thread of its own\nread back 20 of 20\n';
-  // Skip `worker.js`: it only loads the slow TypeScript loader and then the server.
-  const program = bundledForTests(
-    ['main', 'server'].map((name) => `examples/custom-transport/${name}.ts`),
-    { change: (source) => source.replace("'./worker.js'", "'./server.ts'") },
-  );
 
   it('stores values on three servers, reads them back, and exits', () => {
-    expect(execFileSync(process.execPath, [program('main')], { encoding: 'utf8' })).toBe(OUTPUT);
-  });
-
-  it.runIf(isThorough)('prints the same output when run unbundled with tsx', () => {
-    const main = resolve('examples/custom-transport/main.ts');
-    const env = { ...process.env, TSX_TSCONFIG_PATH: resolve('tsconfig.json') };
-    expect(execFileSync(process.execPath, ['--import', 'tsx', main], { env, encoding: 'utf8' })).toBe(OUTPUT);
+    const args = ['--conditions=quorate-source', 'examples/custom-transport/main.ts'];
+    expect(execFileSync(process.execPath, args, { encoding: 'utf8' })).toBe(OUTPUT);
   });
 });

@@ -11,7 +11,7 @@ import { findProgram, isInstalled } from '../../support/servers/installed.ts';
 /** Runs `serve.ts` unbundled, as a user would. */
 function serve() {
   const temporary = mkdtempSync(join(tmpdir(), 'quorate-seats-page-'));
-  const child = spawn(process.execPath, ['--import', 'tsx', 'examples/seats/serve.ts'], {
+  const child = spawn(process.execPath, ['--conditions=quorate-source', 'examples/seats/serve.ts'], {
     env: { ...process.env, TMPDIR: temporary },
   });
   let stderr = '';

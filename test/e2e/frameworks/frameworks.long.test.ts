@@ -28,7 +28,7 @@ it('the recipes and their tests type-check', { timeout: 300_000 }, () => {
 async function start(recipe: string, { expect, onTestFinished }: TestContext, more: Record<string, string> = {}) {
   const [port] = await freePorts(1);
   const env = { ...process.env, ...more, PORT: String(port), TSX_TSCONFIG_PATH: 'test/e2e/frameworks/tsconfig.json' };
-  const child = spawn(process.execPath, ['--disable-warning=DEP0205', '--import=tsx', `${RECIPES}/${recipe}.ts`], {
+  const child = spawn(process.execPath, ['--disable-warning=DEP0205', '--conditions=quorate-source', `${RECIPES}/${recipe}.ts`], {
     env,
     stdio: ['ignore', 'ignore', 'pipe'],
   });

@@ -22,6 +22,6 @@ it.each([
     const member = await openMember({ id: 'a', members, directory: '${directory}', state, log });
     for (let n = 0; n < 500; n++) await member.state.put(${key}, crypto.randomUUID().repeat(8000));
     end('it fits');`;
-  const flags = ['--max-old-space-size=128', '--import=tsx', '--input-type=module'];
+  const flags = ['--max-old-space-size=128', '--conditions=quorate-source', '--input-type=module'];
   expect(spawnSync(process.execPath, [...flags, '-e', program], { encoding: 'utf8' }).stdout).toMatch(output);
 });

@@ -237,7 +237,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
       await split.jobs.queue('mails').add(2);
       log.mockClear();
 
-      const command = ['--import', 'tsx', 'src/tools/cli/main.ts', 'jobs', 'move', '--to', newUrl];
+      const command = ['--conditions=quorate-source', 'src/tools/cli/main.ts', 'jobs', 'move', '--to', newUrl];
       await promisify(execFile)(process.execPath, command, { env: { ...process.env, QUORATE_URL: oldUrl } });
       const old = await open(oldUrl);
       old.sagas.work([doubling]);

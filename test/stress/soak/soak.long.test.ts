@@ -7,11 +7,11 @@ import type { SoakHistory } from './history.ts';
 
 /** Runs the command, with a folder for its temporary files. */
 function soak(folder: string, ...args: string[]): Promise<{ readonly code: number | null; readonly output: string }> {
-  const env = { ...process.env, TMPDIR: folder, TSX_DISABLE_CACHE: '1' };
+  const env = { ...process.env, TMPDIR: folder };
   return new Promise((resolve) => {
     const child = execFile(
       process.execPath,
-      ['--import', 'tsx', 'test/support/commands/soak.ts', ...args],
+      ['--conditions=quorate-source', 'test/support/commands/soak.ts', ...args],
       { env },
       (_, out, error) => resolve({ code: child.exitCode, output: error + out }),
     );

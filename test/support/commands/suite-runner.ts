@@ -48,7 +48,7 @@ export class SuiteRunner {
     // The Vitest configuration looks for `run` in the arguments.
     this.#child = fork(WORKER, ['run'], {
       cwd: this.#folder,
-      execArgv: ['--import', 'tsx'],
+      execArgv: ['--conditions=quorate-source'],
       env: { ...process.env, TEST_SUITE: 'all', TEST_BUDGET: this.#budget },
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
       detached: true,

@@ -11,10 +11,10 @@ it('keeps the old state file when the new state is only partly written', () => {
   writeJson(path, 'old');
   const module = new URL('../../../src/tools/supervisor/agent/state-files.ts', import.meta.url).href;
   const program = `(await import('${module}')).writeJson(process.argv[1], 'x'.repeat(10_000))`;
-  const node = [process.execPath, '--import', 'tsx', '--input-type=module', '-e', program, path];
+  const node = [process.execPath, '--conditions=quorate-source', '--input-type=module', '-e', program, path];
   // A file size limit cuts the write short, as a full disk would.
   const { stderr } = spawnSync('sh', ['-c', 'ulimit -f 1; exec "$@"', 'sh', ...node], {
-    env: { ...process.env, TSX_DISABLE_CACHE: '1' },
+    env: { ...process.env },
     encoding: 'utf8',
   });
   expect(readJson(path)).toBe('old');

@@ -58,7 +58,7 @@ it.runIf(isThorough)(
     const options = { id: 'a', members: await addresses('a'), directory: join(folder, 'killed'), ...SMALL };
     const program = fileURLToPath(new URL('member.ts', import.meta.url));
     const start = () =>
-      spawn(process.execPath, ['--import', 'tsx', program, JSON.stringify(options)], {
+      spawn(process.execPath, ['--conditions=quorate-source', program, JSON.stringify(options)], {
         stdio: ['pipe', 'pipe', 'inherit'],
       });
     mkdirSync(options.directory);

@@ -88,7 +88,7 @@ it.each(['', 'await client.close();'])(
       ${last}
       console.log(outputs.join());`;
     const { stdout } = await promisify(execFile)(process.execPath, [
-      '--import=tsx',
+      '--conditions=quorate-source',
       '--input-type=module',
       '-e',
       program,
