@@ -229,6 +229,13 @@ export default defineConfig(
         'error',
         { patterns: [{ regex: '^(node:)?timers(/|$)', message: 'Tests do not sleep.' }] },
       ],
+      'no-restricted-syntax': [
+        'error',
+        {
+          selector: `:not(AwaitExpression) > CallExpression > ${member('fc', 'assert|check|sample')}.callee`,
+          message: 'Await it, or the test asserts nothing.',
+        },
+      ],
       'no-restricted-properties': [
         'error',
         ...['it', 'test', 'describe'].flatMap((object) =>

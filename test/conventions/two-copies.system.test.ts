@@ -31,7 +31,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 function errorClassesOf(copy: typeof ours): Map<string, typeof Error> {
-  const exported = [copy.root, ...Object.values(copy.root)].flatMap((part) =>
+  const exported = Object.values(copy).flatMap((part) =>
     Object.entries(part as unknown as Record<string, typeof Error>),
   );
   return new Map(exported.filter(([, value]) => value?.prototype instanceof copy.QuorateError));

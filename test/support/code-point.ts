@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /**
  * A unit for `fc.string`: any code point except surrogates. Equivalent to the `binary` unit, for which fast-check takes

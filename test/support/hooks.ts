@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, type TestContext } from 'vitest';
 import { seededRandom, streamOf } from '../../src/base/core/random.ts';
 import { resetWarnings } from '../../src/base/core/report.ts';

@@ -86,7 +86,7 @@ describe('the packed tarball', () => {
     const same = evaluate(
       'same.cjs',
       `const { QuorateError } = require('quorate/core');
-      import('quorate').then((root) => console.log(root.core.QuorateError === QuorateError));`,
+      import('quorate').then((root) => console.log(root.QuorateError === QuorateError));`,
     );
     expect(same).toBe(true);
   });

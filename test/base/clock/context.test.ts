@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   addDots,
@@ -46,15 +46,15 @@ function expectDots(context: CausalContext, dots: ReadonlySet<string>): void {
 }
 
 describe('a causal context', () => {
-  it('contains exactly the added events, in whatever order they were added', () => {
-    fc.assert(
+  it('contains exactly the added events, in whatever order they were added', async () => {
+    await fc.assert(
       fc.property(runs, (added) => expectDots(contextOf(added), dotsOf(added))),
       { numRuns: budget(120, 500) },
     );
   });
 
-  it('contains the union after a merge, and leaves the other context unchanged', () => {
-    fc.assert(
+  it('contains the union after a merge, and leaves the other context unchanged', async () => {
+    await fc.assert(
       fc.property(runs, runs, (one, two) => {
         const [context, other] = [contextOf(one), contextOf(two)];
         mergeContext(context, other);
@@ -87,8 +87,8 @@ describe('a causal context', () => {
     expect(copy).toEqual({ vector: {}, beyond: { a: [3, 4] } });
   });
 
-  it('round-trips through bytes, and encodes equal sets identically', () => {
-    fc.assert(
+  it('round-trips through bytes, and encodes equal sets identically', async () => {
+    await fc.assert(
       fc.property(runs, (added) => {
         const bytes = encodeContext(contextOf(added));
         expect(encodeContext(contextOf([...added].reverse()))).toEqual(bytes);

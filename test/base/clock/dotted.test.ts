@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   dottedValues,
@@ -28,9 +28,9 @@ describe('dotted versions', () => {
     expect(dottedValues(writeDotted(both, 'b', 'z', dottedVector(both)))).toEqual(['z']);
   });
 
-  it('merging is commutative and never resurrects a replaced value', () => {
+  it('merging is commutative and never resurrects a replaced value', async () => {
     const step = fc.record({ server: fc.nat(2), reads: fc.boolean(), from: fc.option(fc.nat(2), { nil: undefined }) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const servers: Versions[] = [{}, {}, {}];
         const models = servers.map(() => new ReferenceModel());

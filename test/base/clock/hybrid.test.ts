@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   compareHybridTimestamps,
@@ -146,9 +146,9 @@ describe('HybridClock', () => {
     expect(hybrid.now().counter).toBeGreaterThan(0);
   });
 
-  it('orders effects after causes for any clock skew within the maximum offset', () => {
+  it('orders effects after causes for any clock skew within the maximum offset', async () => {
     const step = fc.record({ from: fc.nat(2), to: fc.nat(2), walls: fc.tuple(fc.nat(400), fc.nat(400)) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 50 }), (steps) => {
         const nodes = [setup(), setup(), setup()];
         for (const { from, to, walls } of steps) {
@@ -185,8 +185,8 @@ describe('HybridClock', () => {
 });
 
 describe('hybrid timestamp encoding', () => {
-  it('round-trips a timestamp through eight bytes', () => {
-    fc.assert(
+  it('round-trips a timestamp through eight bytes', async () => {
+    await fc.assert(
       fc.property(timestamps, (timestamp) => {
         const bytes = encodeHybridTimestamp(timestamp);
         expect(bytes).toHaveLength(8);
@@ -195,8 +195,8 @@ describe('hybrid timestamp encoding', () => {
     );
   });
 
-  it('preserves the sort order of timestamps', () => {
-    fc.assert(
+  it('preserves the sort order of timestamps', async () => {
+    await fc.assert(
       fc.property(timestamps, timestamps, (a, b) => {
         const order = Buffer.compare(encodeHybridTimestamp(a), encodeHybridTimestamp(b));
         expect(order).toBe(Math.sign(compareHybridTimestamps(a, b)));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   compareVectors,
@@ -12,7 +12,7 @@ import {
 } from 'quorate/clock';
 import { InvalidOptionError, MalformedError } from 'quorate/core';
 
-const vectors = fc.dictionary(fc.constantFrom('a', 'b', 'c', '1'), fc.integer({ min: 1, max: 3 }), {
+const vectors = fc.dictionary(fc.constantFrom<string>('a', 'b', 'c', '1'), fc.integer({ min: 1, max: 3 }), {
   noNullPrototype: true,
 });
 const opposite = { before: 'after', after: 'before', equal: 'equal', concurrent: 'concurrent' };
@@ -36,8 +36,8 @@ describe('mergeVectors', () => {
     expect(mergeVectors({ 1: 1, 2: 2, 3: 1 }, { 1: 1, 2: 4 })).toEqual({ 1: 1, 2: 4, 3: 1 });
   });
 
-  it('returns the least upper bound, and is commutative and associative', () => {
-    fc.assert(
+  it('returns the least upper bound, and is commutative and associative', async () => {
+    await fc.assert(
       fc.property(vectors, vectors, vectors, (a, b, c) => {
         const merged = mergeVectors(a, b);
         expect(merged).toEqual(mergeVectors(b, a));
@@ -68,8 +68,8 @@ describe('pruneVector', () => {
 });
 
 describe('version vector encoding', () => {
-  it('round-trips a vector, and does not depend on the order of its nodes', () => {
-    fc.assert(
+  it('round-trips a vector, and does not depend on the order of its nodes', async () => {
+    await fc.assert(
       fc.property(vectors, (vector) => {
         expect(decodeVector(encodeVector(vector))).toEqual(vector);
         const reversed = Object.fromEntries(Object.entries(vector).reverse());

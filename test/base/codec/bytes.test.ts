@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteReader, ByteWriter } from '../../../src/entries/codec.ts';
 import { InvalidOptionError, MalformedError } from '../../../src/entries/core.ts';
@@ -21,9 +21,9 @@ function write(writer: ByteWriter, parts: readonly Part[]): void {
 }
 
 describe('ByteWriter and ByteReader', () => {
-  it("values round-trip when the writer's buffer is reused", () => {
+  it("values round-trip when the writer's buffer is reused", async () => {
     const writer = new ByteWriter();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(part), (parts) => {
         writer.begin();
         write(writer, parts);

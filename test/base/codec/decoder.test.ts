@@ -1,5 +1,5 @@
 import { encode } from '@msgpack/msgpack';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 
@@ -85,8 +85,8 @@ describe('decoding untrusted bytes', () => {
     }
   });
 
-  it('accepts valid headers that are longer than necessary', () => {
-    fc.assert(
+  it('accepts valid headers that are longer than necessary', async () => {
+    await fc.assert(
       fc.property(fc.array(anyForm, { maxLength: 15 }), (parts) => {
         const bytes = Uint8Array.from([0xdd, 0, 0, 0, parts.length, ...parts.flat()]);
         expect(codec.decode(bytes)).toHaveLength(parts.length);

@@ -1,5 +1,5 @@
 import { decode as libraryDecode, encode as libraryEncode } from '@msgpack/msgpack';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec, NotEncodableError } from '../../../src/entries/codec.ts';
@@ -28,8 +28,8 @@ const value = fc.letrec((tie) => ({
 })).value;
 
 describe('messagePackCodec', () => {
-  it('round-trips every supported value', () => {
-    fc.assert(
+  it('round-trips every supported value', async () => {
+    await fc.assert(
       fc.property(value, (sent) => {
         expect(codec.decode(codec.encode(sent))).toEqual(sent);
       }),
@@ -37,8 +37,8 @@ describe('messagePackCodec', () => {
     );
   });
 
-  it('encodes and decodes like the reference library', () => {
-    fc.assert(
+  it('encodes and decodes like the reference library', async () => {
+    await fc.assert(
       fc.property(value, (sent) => {
         const bytes = libraryEncode(sent);
         expect(codec.encode(sent)).toEqual(bytes);
@@ -48,12 +48,12 @@ describe('messagePackCodec', () => {
     );
   });
 
-  it('encodes lone surrogates like the reference library, in short and long strings', () => {
+  it('encodes lone surrogates like the reference library, in short and long strings', async () => {
     const unit = fc.constantFrom('a', 'é', '語', '\ud83d', '\ude00', '\udbff', '\udc00', '\ufffd');
     const property = fc.property(fc.string({ unit, maxLength: 60, size: 'max' }), (text) => {
       expect(codec.encode(text)).toEqual(libraryEncode(text));
     });
-    fc.assert(property, { numRuns: budget(60, 500) });
+    await fc.assert(property, { numRuns: budget(60, 500) });
   });
 
   it('encodes a value whose getter calls `encode` reentrantly', () => {
@@ -66,8 +66,8 @@ describe('messagePackCodec', () => {
     expect(codec.decode(codec.encode(sent))).toEqual({ first: 'before', inner: libraryEncode('inside') });
   });
 
-  it('either decodes random bytes or throws a `malformed` error', () => {
-    fc.assert(
+  it('either decodes random bytes or throws a `malformed` error', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {
           codec.decode(bytes);
@@ -79,8 +79,8 @@ describe('messagePackCodec', () => {
     );
   });
 
-  it('rejects an encoding that is truncated or has trailing bytes', () => {
-    fc.assert(
+  it('rejects an encoding that is truncated or has trailing bytes', async () => {
+    await fc.assert(
       fc.property(value, fc.nat(), (sent, where) => {
         const bytes = codec.encode(sent);
         expect(() => codec.decode(bytes.subarray(0, where % bytes.length))).toThrow(MalformedError);

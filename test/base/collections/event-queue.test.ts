@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { EventQueue } from '../../../src/entries/core.ts';
 
@@ -31,9 +31,9 @@ class NaiveQueue {
   }
 }
 
-it('EventQueue returns events in time order, breaking ties by insertion order', () => {
+it('EventQueue returns events in time order, breaking ties by insertion order', async () => {
   const times = fc.array(fc.option(fc.integer({ min: 0, max: 9 }), { nil: null }), { maxLength: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(times, (steps) => {
       const [queue, naive] = [new EventQueue<number>(), new NaiveQueue()];
       steps.forEach((at, event) => {

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LinkedMap } from '../../../src/entries/core.ts';
 
-it('LinkedMap behaves like a Map in which `set` and `use` move the entry to the end', () => {
+it('LinkedMap behaves like a Map in which `set` and `use` move the entry to the end', async () => {
   const key = fc.nat(9);
   const step = fc.oneof(fc.record({ set: key }), fc.record({ use: key }), fc.record({ delete: key }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 100 }), (steps) => {
       const [linked, plain] = [new LinkedMap<number, string>(), new Map<number, string>()];
       steps.forEach((taken, i) => {

@@ -1,15 +1,15 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { NumberMap } from '../../../src/entries/core.ts';
 
-it('NumberMap matches a Map under random sets and deletes', () => {
+it('NumberMap matches a Map under random sets and deletes', async () => {
   const key = fc.oneof(
     fc.nat(40),
     fc.nat(5).map((i) => 16 * i),
     fc.maxSafeNat(),
   ); // some keys collide
   const step = fc.record({ key, isDeleted: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const [numbered, plain] = [new NumberMap<object>(), new Map<number, object>()];
       for (const { key: changed, isDeleted } of steps) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import {
   AnchorHash,
@@ -26,10 +26,10 @@ const placements = [
 ];
 
 describe.each(placements)('bounded loads on $name', ({ placement }) => {
-  it('assigns a key to its most preferred node that is below capacity', () => {
+  it('assigns a key to its most preferred node that is below capacity', async () => {
     // A number below 12 acquires a lease for one of twelve keys; any other number releases a lease.
     const step = fc.nat({ max: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 120 }), fc.constantFrom(0, 0.1, 0.25, 1), (steps, epsilon) => {
         const bounded = new BoundedLoads(names(7), { epsilon, placement });
         const plain = placement(names(7));

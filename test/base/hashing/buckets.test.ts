@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError } from 'quorate/core';
 import { AnchorHash, hashKey32, JumpHash, MementoHash } from 'quorate/hashing';
@@ -113,8 +113,8 @@ const history = fc.array(fc.nat({ max: 23 }), { maxLength: 60 });
 const all = names(24);
 
 describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
-  it('matches the reference model after any sequence of additions and removals', () => {
-    fc.assert(
+  it('matches the reference model after any sequence of additions and removals', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 24 }), history, (count, changes) => {
         const hash = make(all.slice(0, count));
         const naive = new ReferenceModel(name, all.slice(0, count), 24);
@@ -130,8 +130,8 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
     );
   });
 
-  it('moves keys only to added nodes or from removed nodes, and stays balanced', () => {
-    fc.assert(
+  it('moves keys only to added nodes or from removed nodes, and stays balanced', async () => {
+    await fc.assert(
       fc.property(history, (changes) => {
         const hash = make(all.slice(0, 12));
         let before = someKeys.map((key) => hash.get(key));
@@ -172,8 +172,8 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
     expect(someKeys.map((key) => hash.get(key))).toEqual(renamed);
   });
 
-  it('behaves identically after being restored from JSON, including after further changes', () => {
-    fc.assert(
+  it('behaves identically after being restored from JSON, including after further changes', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 24 }), history, history, (count, first, second) => {
         const hash = make(all.slice(0, count));
         const apply = (one: typeof hash, changes: readonly number[]): void => {

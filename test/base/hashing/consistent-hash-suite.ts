@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, type ConsistentHash, type Key, type KeyHash, type Nodes } from 'quorate/hashing';
 import { budget } from '../../support/budget.ts';
@@ -47,9 +47,9 @@ export function consistentHashSuite(name: string, guarantees: HashGuarantees): v
       expect(make(['b', 'a', 'c']).nodes).toEqual(['a', 'b', 'c']);
     });
 
-    it('places keys identically regardless of node order', () => {
+    it('places keys identically regardless of node order', async () => {
       const expected = placementsOf(make(names(8)));
-      fc.assert(
+      await fc.assert(
         fc.property(fc.shuffledSubarray(names(8), { minLength: 8 }), (nodes) => {
           expect(placementsOf(make(nodes))).toEqual(expected);
           if (!guarantees.historyFree) return;
@@ -134,9 +134,9 @@ export function consistentHashSuite(name: string, guarantees: HashGuarantees): v
 }
 
 function minimalSuite({ make }: HashGuarantees): void {
-  it('moves keys only to an added node or from a removed node', () => {
+  it('moves keys only to an added node or from a removed node', async () => {
     const size = fc.integer({ min: 1, max: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(size, fc.nat(), (count, which) => {
         const hash = make(names(count));
         const before = placementsOf(hash);

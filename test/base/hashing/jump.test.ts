@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError } from 'quorate/core';
 import { jump, JumpHash } from 'quorate/hashing';
@@ -38,10 +38,10 @@ describe('jump', () => {
     expect([2, 2201, 2202].map((key) => jump(key, 100_001))).toEqual([80343, 22152, 15018]);
   });
 
-  it('agrees with 64-bit arithmetic', () => {
+  it('agrees with 64-bit arithmetic', async () => {
     const key = fc.oneof(fc.bigInt(0n, 2n ** 64n - 1n), fc.constantFrom(0n, 2n ** 32n - 1n, 2n ** 63n, 2n ** 64n - 1n));
     const buckets = fc.oneof(fc.integer({ min: 1, max: 2000 }), fc.integer({ min: 1, max: 2 ** 31 - 1 }));
-    fc.assert(
+    await fc.assert(
       fc.property(key, buckets, (k, n) => {
         expect(jump(k, n)).toBe(naive(k, n));
         expect(jump(BigInt.asIntN(64, k), n)).toBe(naive(k, n));
@@ -50,8 +50,8 @@ describe('jump', () => {
     );
   });
 
-  it('accepts positive and negative safe integers as keys', () => {
-    fc.assert(
+  it('accepts positive and negative safe integers as keys', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeInteger(), (key) => {
         expect(jump(key, 1000)).toBe(naive(BigInt(key), 1000));
       }),
@@ -67,8 +67,8 @@ describe('jump', () => {
     }
   });
 
-  it('moves keys only to the new bucket when a bucket is added', () => {
-    fc.assert(
+  it('moves keys only to the new bucket when a bucket is added', async () => {
+    await fc.assert(
       fc.property(fc.bigInt(0n, 2n ** 64n - 1n), fc.integer({ min: 1, max: 10_000 }), (key, buckets) => {
         expect([jump(key, buckets), buckets]).toContain(jump(key, buckets + 1));
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import murmur from 'murmurhash3js-revisited';
 import { describe, expect, it } from 'vitest';
 import { hashKey128, hashKey32 } from 'quorate/hashing';
@@ -28,8 +28,8 @@ describe('hashKey32', () => {
     }
   });
 
-  it('matches a MurmurHash3 library for bytes at any buffer offset', () => {
-    fc.assert(
+  it('matches a MurmurHash3 library for bytes at any buffer offset', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), fc.nat(3), fc.nat(2 ** 32 - 1), (all, start, seed) => {
         const bytes = all.subarray(start);
         expect(hashKey32(bytes, seed)).toBe(murmur.x86.hash32(bytes, seed));
@@ -42,14 +42,14 @@ describe('hashKey32', () => {
     expect(verification((key, seed) => littleEndian(hashKey32(key, seed)))).toBe(0xb0f57ee3);
   });
 
-  it('agrees with a plain implementation, on strings and bytes of any length', () => {
+  it('agrees with a plain implementation, on strings and bytes of any length', async () => {
     const keys = fc.oneof(
       fc.uint8Array({ maxLength: 40 }),
       fc.string({ unit: codePoint, maxLength: 40 }),
       fc.string({ unit: codePoint, minLength: 300, maxLength: 400 }), // around the size of the buffer
       fc.constantFrom('\ud800', 'a\udc00b', '€'.repeat(341), '€'.repeat(342), 'x'.repeat(5000)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(keys, fc.integer({ min: -(2 ** 31), max: 2 ** 32 - 1 }), (key, seed) => {
         const bytes = typeof key === 'string' ? Buffer.from(key, 'utf8') : key;
         expect(hashKey32(key, seed)).toBe(plainMurmur32(bytes, seed));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import xxhash from 'xxhash-wasm';
 import { hashKey32, Maglev, type MaglevPermutation } from 'quorate/hashing';
@@ -69,7 +69,7 @@ describe('Maglev', async () => {
     expect(tableOf(maglev)).toEqual(expected.map((node) => maglev.nodes[node]));
   });
 
-  it('builds the same table as the algorithm in the paper, with Envoy-style weights', () => {
+  it('builds the same table as the algorithm in the paper, with Envoy-style weights', async () => {
     const size = fc.constantFrom(13, 31, 101, 251);
     const weight = fc.oneof(
       fc.constant(1),
@@ -81,7 +81,7 @@ describe('Maglev', async () => {
       minLength: 1,
       maxLength: 12,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(nodes, size, (list, tableSize) => {
         expect(tableOf(new Maglev(list, { tableSize, hash: slotHash }))).toEqual(naive(list, tableSize));
       }),

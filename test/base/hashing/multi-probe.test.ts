@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, MultiProbe } from 'quorate/hashing';
 import { derive32 } from '../../../src/base/hashing/mix.ts';
@@ -23,9 +23,9 @@ function naive(nodes: readonly string[], key: string, probes: number): string[] 
 }
 
 describe('multi-probe hashing', () => {
-  it('ranks nodes by their distance from the nearest probe', () => {
+  it('ranks nodes by their distance from the nearest probe', async () => {
     const nodes = fc.uniqueArray(fc.string({ minLength: 1 }), { minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(nodes, fc.string(), fc.integer({ min: 1, max: 30 }), (list, key, probes) => {
         const hash = new MultiProbe(list, { probes });
         expect(hash.getN(key, list.length)).toEqual(naive(list, key, probes));

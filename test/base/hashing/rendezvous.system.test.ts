@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RendezvousHash } from 'quorate/hashing';
 import { minusLog, toUnitInterval } from '../../../src/base/hashing/rendezvous.ts';
@@ -24,13 +24,13 @@ describe('rendezvous hashing', () => {
 });
 
 describe('minusLog', () => {
-  it('decreases strictly, and is never below 1 - u', () => {
+  it('decreases strictly, and is never below 1 - u', async () => {
     const check = (b: number): void => {
       expect(minusLog(b)).toBeGreaterThanOrEqual(1 - toUnitInterval(b));
       if (b > 0) expect(minusLog(b)).toBeLessThan(minusLog(b - 1));
     };
     edges.forEach(check);
-    fc.assert(fc.property(bits, check), { numRuns: budget(300, 5000) });
+    await fc.assert(fc.property(bits, check), { numRuns: budget(300, 5000) });
     for (let b = 2 ** 32 - 5000; b < 2 ** 32; b++) check(b); // where both margins are smallest
   });
 });

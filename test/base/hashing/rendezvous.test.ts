@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, RendezvousHash } from 'quorate/hashing';
 import { mix32 } from '../../../src/base/hashing/mix.ts';
@@ -28,11 +28,11 @@ function naive(nodes: readonly (readonly [string, number])[], key: string): stri
 }
 
 describe('rendezvous hashing', () => {
-  it('ranks nodes by score, with equal or unequal weights', () => {
+  it('ranks nodes by score, with equal or unequal weights', async () => {
     const weight = fc.constantFrom(1, 1, 1, 2, 0.5, 1e-6, 1e6);
     const node = fc.tuple(fc.string({ minLength: 1 }), weight);
     const nodes = fc.uniqueArray(node, { selector: ([name]) => name, minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(nodes, fc.string(), (weighted, key) => {
         const hash = new RendezvousHash(weighted);
         const expected = naive(weighted, key);
@@ -79,8 +79,8 @@ describe('rendezvous hashing', () => {
 });
 
 describe('minusLog', () => {
-  it('matches `Math.log` to 15 digits', () => {
-    fc.assert(
+  it('matches `Math.log` to 15 digits', async () => {
+    await fc.assert(
       fc.property(bits, (b) => {
         // Near u = 1, use `log1p` to avoid cancellation.
         const expected = b > 2 ** 31 ? -Math.log1p(-(2 ** 32 - b - 0.5) / 2 ** 32) : -Math.log((b + 0.5) / 2 ** 32);

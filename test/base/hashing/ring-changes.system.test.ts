@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type ConsistentHash,
@@ -65,11 +65,11 @@ it.each<[string, (nodes: Nodes) => Ring]>([
   ['HashRing with colliding virtual nodes', (nodes) => new HashRing(nodes, { hash: collidingHash })],
   ['KetamaRing', (nodes) => new KetamaRing(nodes, { md5 })],
   ['NginxRing', (nodes) => new NginxRing(nodes)],
-])('an incrementally updated %s equals a freshly built ring', (_, make) => {
+])('an incrementally updated %s equals a freshly built ring', async (_, make) => {
   // In nginx, `a` and `a:` have identical virtual nodes, as do `b` and `b:`.
   const node = fc.constantFrom('a', 'a:', 'b', 'b:', 'c', 'd', 'e', 'f');
   const change = fc.tuple(node, fc.constantFrom(0, 1, 1, 2, 5));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(change, { maxLength: 4 }), { maxLength: 6 }), (rounds) => {
       const ring = make([]);
       const weights = new Map<string, number>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HashRing, spreadOverZones, type ConsistentHash } from 'quorate/hashing';
 
@@ -49,8 +49,8 @@ describe('spreadOverZones', () => {
   const nodes = fc.uniqueArray(fc.stringMatching(/^[a-d][x-z][0-9]$/), { minLength: 1, maxLength: 20 });
   const nested = (node: string): string[] => [node[0]!, node[1]!];
 
-  it('starts with the node from `get`, returns each node once, and uses zones evenly', () => {
-    fc.assert(
+  it('starts with the node from `get`, returns each node once, and uses zones evenly', async () => {
+    await fc.assert(
       fc.property(nodes, fc.string(), (names, key) => {
         const ring = new HashRing(names, { pointsPerNode: 20 });
         const all = spreadOverZones(ring, key, names.length, firstLetter);
@@ -67,8 +67,8 @@ describe('spreadOverZones', () => {
     );
   });
 
-  it('keeps the order of nodes in other zones when a node is removed', () => {
-    fc.assert(
+  it('keeps the order of nodes in other zones when a node is removed', async () => {
+    await fc.assert(
       fc.property(nodes, fc.string(), fc.nat(), (names, key, which) => {
         const gone = names[which % names.length]!;
         const ring = new HashRing(names, { pointsPerNode: 20 });

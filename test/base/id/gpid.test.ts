@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, MalformedError } from 'quorate/core';
 import { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid } from 'quorate/id';
@@ -30,19 +30,19 @@ describe('formatGpid and parseGpid', () => {
     expect(formatGpid({ ...sampleGpid, ip: '::ffff:10.0.0.7' })).toBe(formatGpid(sampleGpid));
   });
 
-  it('round-trips any gpid', () => {
-    fc.assert(
+  it('round-trips any gpid', async () => {
+    await fc.assert(
       fc.property(gpids(), (gpid) => {
         expect(parseGpid(formatGpid(gpid))).toEqual(gpid);
       }),
     );
   });
 
-  it('parses only strings in canonical form', () => {
+  it('parses only strings in canonical form', async () => {
     const mutated = fc
       .tuple(gpids().map(formatGpid), fc.nat(), fc.constantFrom(...':-0 1+.%a', ''))
       .map(([text, at, insert]) => text.slice(0, at % text.length) + insert + text.slice((at % text.length) + 1));
-    fc.assert(
+    await fc.assert(
       fc.property(mutated, (text) => {
         const parsed = attempt(() => parseGpid(text));
         if (parsed instanceof Error) expect(parsed).toBeInstanceOf(MalformedError);
@@ -104,8 +104,8 @@ describe('formatGpid and parseGpid', () => {
 });
 
 describe('compareGpids', () => {
-  it('is a total order that returns 0 only for gpids with equal strings', () => {
-    fc.assert(
+  it('is a total order that returns 0 only for gpids with equal strings', async () => {
+    await fc.assert(
       fc.property(similarGpids(), similarGpids(), similarGpids(), (a, b, c) => {
         const sign = Math.sign(compareGpids(a, b));
         expect(Math.sign(compareGpids(b, a)) + sign).toBe(0);

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { canonicalIp } from 'quorate/id';
 import { budget } from '../../support/budget.ts';
@@ -32,9 +32,9 @@ describe('canonicalIp', () => {
     expect(canonicalIp(text)).toBeNull();
   });
 
-  it("agrees with the platform's parsers, and is idempotent", () => {
+  it("agrees with the platform's parsers, and is idempotent", async () => {
     const addressLike = fc.stringMatching(/^[0-9a-fA-F:.]{1,24}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.ipV4(), fc.ipV6(), addressLike), (text) => {
         const canonical = canonicalIp(text);
         expect(canonical !== null).toBe(isIP(text) !== 0);

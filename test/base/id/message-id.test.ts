@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, isQuorateError, MalformedError } from 'quorate/core';
 import { compareMessageIds, formatGpid, formatMessageId, messageIds, parseMessageId, type Gpid } from 'quorate/id';
@@ -55,8 +55,8 @@ describe('messageIds', () => {
 });
 
 describe('parseMessageId', () => {
-  it('round-trips any id', () => {
-    fc.assert(
+  it('round-trips any id', async () => {
+    await fc.assert(
       fc.property(gpids(), counters, (gpid, counter) => {
         expect(parseMessageId(formatMessageId({ gpid, counter }))).toEqual({ gpid, counter });
       }),
@@ -78,9 +78,9 @@ describe('parseMessageId', () => {
 });
 
 describe('compareMessageIds', () => {
-  it('is a total order that returns 0 only for ids with equal strings', () => {
+  it('is a total order that returns 0 only for ids with equal strings', async () => {
     const ids = fc.record({ gpid: similarGpids(), counter: fc.constantFrom(1, 2, 10) });
-    fc.assert(
+    await fc.assert(
       fc.property(ids, ids, ids, (a, b, c) => {
         const sign = Math.sign(compareMessageIds(a, b));
         expect(Math.sign(compareMessageIds(b, a)) + sign).toBe(0);

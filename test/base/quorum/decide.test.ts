@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   and,
@@ -82,9 +82,9 @@ describe('tally', () => {
     }
   });
 
-  it('matches a brute-force tally for random systems', () => {
+  it('matches a brute-force tally for random systems', async () => {
     const votes = fc.array(fc.constantFrom(true, false, undefined), { minLength: 7, maxLength: 7 });
-    fc.assert(
+    await fc.assert(
       fc.property(anySystem(7), votes, (system, all) => {
         const own = system.members.map((_, i) => all[i]);
         const cast = Object.fromEntries(system.members.map((id, i) => [id, own[i]]));
@@ -107,8 +107,8 @@ describe('isQuorum', () => {
     expect(compared).toBeGreaterThan(budget(5000, 50_000));
   });
 
-  it('matches the definition for every subset of random systems', () => {
-    fc.assert(
+  it('matches the definition for every subset of random systems', async () => {
+    await fc.assert(
       fc.property(anySystem(6), (system) => {
         for (const set of subsets(system.members)) expect(isQuorum(system, set)).toBe(naiveIsQuorum(system, set));
       }),
@@ -129,9 +129,9 @@ describe('committedIndex', () => {
     expect(committedIndex(system, indexes)).toBe(Number(result));
   });
 
-  it('returns the highest index that a quorum has reached, for random systems', () => {
+  it('returns the highest index that a quorum has reached, for random systems', async () => {
     const indexes = fc.array(fc.nat({ max: 9 }), { minLength: 7, maxLength: 7 });
-    fc.assert(
+    await fc.assert(
       fc.property(anySystem(7), indexes, (system, all) => {
         const own = all.slice(0, system.members.length);
         expect(committedIndex(system, own)).toBe(naiveCommitted(system, own));

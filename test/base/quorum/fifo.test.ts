@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { Fifo } from '../../../src/base/quorum/hints.ts';
 
-it('Fifo behaves like an array used with `push` and `shift`', () => {
-  fc.assert(
+it('Fifo behaves like an array used with `push` and `shift`', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 60 }), (pushes) => {
       const fifo = new Fifo<number>();
       const plain: number[] = [];

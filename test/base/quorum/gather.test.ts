@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, TimeoutError, type NodeId } from '../../../src/entries/core.ts';
 import {
@@ -497,7 +497,7 @@ describe('gather with random systems', () => {
       hedge: fc.option(fc.integer({ min: 20, max: 300 }), { nil: undefined }),
     });
     await fc.assert(
-      fc.asyncProperty(cases, async ({ system, behaviours, first, hedge }) => {
+      fc.property(cases, async ({ system, behaviours, first, hedge }) => {
         const { members: ids } = system;
         // A distinct fraction per member keeps event times unique, whenever the member is contacted.
         const entries = ids.map((id, i): [NodeId, Behaviour] => [

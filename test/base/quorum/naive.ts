@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { NodeId } from '../../../src/entries/core.ts';
 import { weighted, type Part, type QuorumSystem } from '../../../src/entries/quorum.ts';
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   and,
@@ -33,8 +33,8 @@ function naiveDisjoint(first: QuorumSystem, second: QuorumSystem): boolean {
 }
 
 describe('disjointQuorums', () => {
-  it('returns two disjoint minimal quorums if and only if such a pair exists', () => {
-    fc.assert(
+  it('returns two disjoint minimal quorums if and only if such a pair exists', async () => {
+    await fc.assert(
       fc.property(anySystem(7), anySystem(7), (first, second) => {
         const found = disjointQuorums(first, second);
         expect(found !== null).toBe(naiveDisjoint(first, second));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError } from '../../../src/entries/core.ts';
 import {
@@ -97,8 +97,8 @@ describe('dual', () => {
     expect(formatSystem(dual(or(and('a', 'b'), 'c')))).toBe('and(or(a, b), c)');
   });
 
-  it('accepts exactly the sets that intersect every quorum of the original system', () => {
-    fc.assert(
+  it('accepts exactly the sets that intersect every quorum of the original system', async () => {
+    await fc.assert(
       fc.property(anySystem(6), (system) => {
         const quorums = [...subsets(system.members)].filter((set) => naiveIsQuorum(system, set));
         for (const set of subsets(system.members)) {
@@ -111,8 +111,8 @@ describe('dual', () => {
     );
   });
 
-  it('returns the original system when applied twice', () => {
-    fc.assert(
+  it('returns the original system when applied twice', async () => {
+    await fc.assert(
       fc.property(anySystem(7), (system) => {
         expect(formatSystem(dual(dual(system)))).toBe(formatSystem(system));
       }),

@@ -1,4 +1,9 @@
-import { codec, core, hashing, id, quorum, raft } from 'quorate';
+import * as codec from 'quorate/codec';
+import * as core from 'quorate/core';
+import * as hashing from 'quorate/hashing';
+import * as id from 'quorate/id';
+import * as quorum from 'quorate/quorum';
+import * as raft from 'quorate/raft';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';

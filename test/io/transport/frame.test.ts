@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FrameParser, LENGTH_BYTES } from '../../../src/io/transport/stream/frame.ts';
 import { SendBuffer } from '../../../src/io/transport/stream/send-buffer.ts';
@@ -20,9 +20,9 @@ function parseNaively(stream: Uint8Array, maxFrameBytes: number): { frames: numb
 }
 
 describe('FrameParser and SendBuffer', () => {
-  it('round-trips all frames however the stream is chunked', () => {
+  it('round-trips all frames however the stream is chunked', async () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(bodies, fc.array(fc.nat(600), { maxLength: 30 }), (sent, cuts) => {
         const buffer = new SendBuffer();
         for (const body of sent) buffer.append(7, body);
@@ -33,10 +33,10 @@ describe('FrameParser and SendBuffer', () => {
     );
   });
 
-  it('agrees with a naive parser on arbitrary bytes', () => {
+  it('agrees with a naive parser on arbitrary bytes', async () => {
     const smallLength = fc.nat(12).map((length) => [0, 0, 0, length]);
     const bytes = fc.array(fc.oneof(smallLength, fc.array(fc.nat(255), { maxLength: 6 })), { maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, fc.array(fc.nat(100), { maxLength: 10 }), (parts, cuts) => {
         const stream = Uint8Array.from(parts.flat());
         expect(parse(stream, cuts, 10)).toEqual(parseNaively(stream, 10));

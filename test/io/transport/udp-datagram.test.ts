@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isNodeId } from '../../../src/entries/core.ts';
 import { isClusterName } from '../../../src/io/transport/cluster-name.ts';
@@ -32,8 +32,8 @@ function altered(at: number, byte: number): Buffer {
 }
 
 describe('a datagram', () => {
-  it('round-trips through encodeDatagram and parseDatagram', () => {
-    fc.assert(
+  it('round-trips through encodeDatagram and parseDatagram', async () => {
+    await fc.assert(
       fc.property(headers, fc.uint8Array({ maxLength: 100 }), (sent, content) => {
         const bytes = encodeDatagram(sent, content);
         expect(bytes.length).toBe(overhead(sent) + content.length);
@@ -42,7 +42,7 @@ describe('a datagram', () => {
     );
   });
 
-  it('never throws or yields invalid names when parsed from arbitrary bytes', () => {
+  it('never throws or yields invalid names when parsed from arbitrary bytes', async () => {
     const near = fc
       .tuple(headers, fc.uint8Array({ maxLength: 40 }), fc.nat(), fc.integer({ min: 0, max: 255 }), fc.nat())
       .map(([sent, content, at, byte, cut]) => {
@@ -51,7 +51,7 @@ describe('a datagram', () => {
         return bytes.subarray(0, bytes.length - (cut % 8));
       });
     const random = fc.uint8Array({ maxLength: 600 }).map((bytes) => Buffer.from(bytes));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(near, random), (bytes) => {
         const parsed = parseDatagram(bytes);
         if (typeof parsed === 'string') return ['version', 'malformed'].includes(parsed);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError } from '../../../src/entries/core.ts';
 import { parseHello } from '../../../src/io/transport/worker/hello.ts';
@@ -22,9 +22,9 @@ function read(bytes: Uint8Array): { readonly channel: string; readonly body: Uin
 }
 
 describe('a packet', () => {
-  it('round-trips its messages, even with a reused writer', () => {
+  it('round-trips its messages, even with a reused writer', async () => {
     const writer = new PacketWriter();
-    fc.assert(
+    await fc.assert(
       fc.property(messages, fc.integer({ min: 0, max: 0xffff_ffff }), (sent, taken) => {
         for (const { channel, body } of sent) writer.append(channel, body);
         expect(writer.bufferedBytes).toBe(sent.reduce((sum, { channel, body }) => sum + packedBytes(channel, body), 0));
@@ -37,8 +37,8 @@ describe('a packet', () => {
     );
   });
 
-  it('is either parsed or rejected as malformed, for arbitrary bytes', () => {
-    fc.assert(
+  it('is either parsed or rejected as malformed, for arbitrary bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
         for (const parse of [read, parseHello]) {
           try {

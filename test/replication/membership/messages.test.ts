@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { packMessage, parseMessage, type MembershipMessage } from '../../../src/entries/membership.ts';
@@ -49,7 +49,7 @@ describe('membership messages', () => {
       ).toBeUndefined();
   });
 
-  it('never crash a machine when randomly corrupted', () => {
+  it('never crash a machine when randomly corrupted', async () => {
     const damaged = fc
       .tuple(
         fc.constantFrom(...messages),
@@ -59,7 +59,7 @@ describe('membership messages', () => {
       .map(([message, path, value]) => damage(packMessage(message), path, value));
     const solo = new MembershipHarness();
     let taken = 0;
-    for (const value of fc.sample(damaged, { numRuns: budget(1000, 10_000) })) {
+    for (const value of await fc.sample(damaged, { numRuns: budget(1000, 10_000) })) {
       const message = parseMessage(value);
       if (message === undefined) continue;
       solo.receive('b', message).advance(20);

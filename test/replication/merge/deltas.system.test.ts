@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.ts';
 import { counter, map, MergeState, register, set } from '../../../src/entries/merge.ts';
@@ -52,9 +52,9 @@ function merged(parts: readonly Uint8Array[]): Uint8Array {
 }
 
 describe('CRDT deltas', () => {
-  it('reproduce each change, and converge under reordering, batching and duplication', () => {
-    fc.assert(
-      fc.property(changes, fc.infiniteStream(fc.nat(1000)), (list, numbers) => {
+  it('reproduce each change, and converge under reordering, batching and duplication', async () => {
+    await fc.assert(
+      fc.property(changes, fc.iterator(fc.nat(1000), { minLength: Infinity }), (list, numbers) => {
         const { deltas, whole } = applyChanges(list);
         const next = (): number => numbers.next().value as number;
         const shuffled = [...deltas, ...deltas.filter(() => next() % 2 === 0)].sort(() => next() - 500);

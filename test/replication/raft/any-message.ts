@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isNodeId } from '../../../src/entries/core.ts';
 import type { Member } from '../../../src/entries/host.ts';
 import type { Configuration, Entry, RaftMessage } from '../../../src/entries/raft.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.ts';
 import type { Member } from '../../../src/entries/host.ts';
@@ -190,8 +190,8 @@ function countChangedVoters(a: Configuration, b: Configuration): number {
   return [...first!, ...second!].filter((id) => first!.has(id) !== second!.has(id)).length;
 }
 
-function forAnyChange(check: (steps: Configuration[], target: Configuration) => void): void {
-  fc.assert(
+async function forAnyChange(check: (steps: Configuration[], target: Configuration) => void): Promise<void> {
+  await fc.assert(
     fc.property(anyConfiguration, anyTarget, (from, target) => {
       check(stepsTo(target, from), target);
     }),
@@ -200,16 +200,16 @@ function forAnyChange(check: (steps: Configuration[], target: Configuration) => 
 }
 
 describe('a change between arbitrary configurations', () => {
-  it('ends at the target configuration', () => {
-    forAnyChange((steps, target) => expect(steps.at(-1)).toEqual(target));
+  it('ends at the target configuration', async () => {
+    await forAnyChange((steps, target) => expect(steps.at(-1)).toEqual(target));
   });
 
-  it('takes four steps at most', () => {
-    forAnyChange((steps) => expect(steps.length).toBeLessThanOrEqual(5));
+  it('takes four steps at most', async () => {
+    await forAnyChange((steps) => expect(steps.length).toBeLessThanOrEqual(5));
   });
 
-  it('has intersecting quorums in every two consecutive configurations', () => {
-    forAnyChange((steps) => {
+  it('has intersecting quorums in every two consecutive configurations', async () => {
+    await forAnyChange((steps) => {
       for (let i = 1; i < steps.length; i++) {
         requireIntersection(quorumIn(steps[i - 1]!), quorumIn(steps[i]!), [
           formatConfiguration(steps[i - 1]!),
@@ -219,8 +219,8 @@ describe('a change between arbitrary configurations', () => {
     });
   });
 
-  it('is joint exactly when more than one voter differs', () => {
-    forAnyChange((steps) => {
+  it('is joint exactly when more than one voter differs', async () => {
+    await forAnyChange((steps) => {
       for (let i = 1; i < steps.length; i++) {
         const [before, next] = [steps[i - 1]!, steps[i]!];
         if (isJoint(before)) expect([isJoint(next), next.voters]).toEqual([false, before.voters]);
@@ -230,8 +230,8 @@ describe('a change between arbitrary configurations', () => {
     });
   });
 
-  it('promotes only existing members to voter', () => {
-    forAnyChange((steps) => {
+  it('promotes only existing members to voter', async () => {
+    await forAnyChange((steps) => {
       for (let i = 1; i < steps.length; i++) {
         const before = memberIdsIn(steps[i - 1]!);
         for (const { id } of steps[i]!.voters) expect(before).toContain(id);
@@ -239,14 +239,14 @@ describe('a change between arbitrary configurations', () => {
     });
   });
 
-  it('produces only configurations that the parser accepts', () => {
-    forAnyChange((steps) => {
+  it('produces only configurations that the parser accepts', async () => {
+    await forAnyChange((steps) => {
       for (const configuration of steps) expect(parseConfiguration(configuration)).toEqual(configuration);
     });
   });
 
-  it('lets a new leader leave any joint step safely without knowing the target', () => {
-    forAnyChange((steps) => {
+  it('lets a new leader leave any joint step safely without knowing the target', async () => {
+    await forAnyChange((steps) => {
       for (const configuration of steps) {
         const next = nextConfiguration(configuration, null, () => false);
         expect(next === null).toBe(!isJoint(configuration));
@@ -257,8 +257,8 @@ describe('a change between arbitrary configurations', () => {
     });
   });
 
-  it('never repeats a configuration', () => {
-    forAnyChange((steps) => {
+  it('never repeats a configuration', async () => {
+    await forAnyChange((steps) => {
       expect(new Set(steps.map((configuration) => JSON.stringify(configuration))).size).toBe(steps.length);
     });
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { entryBytes, type Entry } from '../../../src/replication/consensus/leader-log/entry.ts';
 import {
@@ -120,9 +120,9 @@ const release: fc.Arbitrary<Operation> = fc
   });
 
 describe('the log', () => {
-  it('matches a plain array under any sequence of append, truncate, compact and evict', () => {
+  it('matches a plain array under any sequence of append, truncate, compact and evict', async () => {
     const operation = fc.oneof({ weight: 3, arbitrary: append }, truncate, takeSnapshot, release);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 40 }), (operations) => {
         const pair = { log: emptyLog(Infinity), naive: new NaiveLog() };
         for (const run of operations) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.ts';
 import { disjointQuorums } from '../../../src/entries/quorum.ts';
@@ -186,8 +186,8 @@ describe('a membership change by joint consensus (figure 11)', () => {
 });
 
 describe('a change of one server keeps majorities overlapping (figure 4.3 of the thesis)', () => {
-  it('majorities always intersect when two clusters differ by one server', () => {
-    fc.assert(
+  it('majorities always intersect when two clusters differ by one server', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 12 }), (size) => {
         const ids = Array.from({ length: size + 1 }, (_, i) => `s${i}`);
         const [less, more] = [configurationOf(ids.slice(1)), configurationOf(ids)];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { configurationOf, parseMessage, type Entry, type RaftMessage } from '../../../src/entries/raft.ts';
@@ -94,9 +94,9 @@ function isValidFor(field: string, value: unknown): boolean {
 const fields = examples.flatMap((example) => Object.keys(example).map((field) => ({ example, field })));
 
 describe('parseMessage', () => {
-  it('parses every valid message unchanged after a codec round trip', () => {
+  it('parses every valid message unchanged after a codec round trip', async () => {
     const codec = messagePackCodec();
-    fc.assert(
+    await fc.assert(
       fc.property(message, (sent) => {
         expect(parseMessage(codec.decode(codec.encode(sent)))).toEqual(sent);
       }),
@@ -250,23 +250,23 @@ describe('parseMessage with `installSnapshot`', () => {
 });
 
 describe('parseMessage fuzzing', () => {
-  it('never throws on an arbitrary value', () => {
+  it('never throws on an arbitrary value', async () => {
     const value = fc.anything({
       withBigInt: true,
       withTypedArray: true,
       withNullPrototype: true,
       withSparseArray: true,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(value, (any) => void parseMessage(any)),
       { numRuns: budget(130, 2000) },
     );
   });
 
-  it('never throws when a field is replaced with an arbitrary value', () => {
+  it('never throws when a field is replaced with an arbitrary value', async () => {
     const fields = ['type', 'term', 'entries', 'configuration', 'data', 'voters', 'prevLogIndex', 'offset', 'round'];
     const value = fc.anything({ withBigInt: true, withTypedArray: true, withNullPrototype: true });
-    fc.assert(
+    await fc.assert(
       fc.property(message, fc.constantFrom(...fields), value, (base, field, any) => {
         const parsed = parseMessage({ ...base, [field]: any });
         if (parsed !== undefined) expect(parseMessage(parsed)).toEqual(parsed);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { isNodeId, MalformedError, type JournalRecord } from '../../../src/entries/core.ts';
@@ -42,8 +42,8 @@ function bytesOf(kind: number, atTerm: number, body: Uint8Array = new Uint8Array
 }
 
 describe('Raft record codec', () => {
-  it('round-trips every record', () => {
-    fc.assert(
+  it('round-trips every record', async () => {
+    await fc.assert(
       fc.property(record, (written) => {
         expect(decodeRecord(asBufferView(encodeRecord('group', written)))).toEqual(written);
       }),
@@ -95,8 +95,8 @@ describe('Raft record codec', () => {
     expect(() => decodeEntry({ group: 'g', index: 0, data: hardState })).toThrow(MalformedError);
   });
 
-  it('throws only MalformedError on arbitrary bytes', () => {
-    fc.assert(
+  it('throws only MalformedError on arbitrary bytes', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: 2 }), fc.nat({ max: 7 }), fc.uint8Array({ maxLength: 40 }), (index, kind, rest) => {
         const data = Uint8Array.of(kind, ...rest);
         try {

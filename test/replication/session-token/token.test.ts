@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   comparePositions,
@@ -22,8 +22,8 @@ describe('session tokens', () => {
     expect(comparePositions(at(2, 50), at(1, 900))).toBeGreaterThan(0);
   });
 
-  it('have a commutative, associative and idempotent join', () => {
-    fc.assert(
+  it('have a commutative, associative and idempotent join', async () => {
+    await fc.assert(
       fc.property(tokens, tokens, tokens, (a, b, c) => {
         const joined = joinTokens(joinTokens(a, b), c);
         expect(joinTokens(joinTokens(c, a), joinTokens(b, a))).toEqual(joined);
@@ -32,9 +32,9 @@ describe('session tokens', () => {
     );
   });
 
-  it('round-trip through a canonical printable string', () => {
+  it('round-trip through a canonical printable string', async () => {
     expect(formatToken({ users: at(1, 900), orders: at(2, 50) })).toBe('1:orders=2.50;users=1.900');
-    fc.assert(
+    await fc.assert(
       fc.property(tokens, (token) => {
         const text = formatToken(token);
         expect(text).toMatch(/^[\x21-\x7e]+$/);

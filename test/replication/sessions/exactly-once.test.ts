@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   plainCommand,
@@ -129,7 +129,7 @@ const moves = fc.array(move, { minLength: 1, maxLength: 60 });
 describe('a random log of duplicated, reordered and lost commands', () => {
   it('applies each command at most once and matches a model, under any batching and restarts', async () => {
     await fc.assert(
-      fc.asyncProperty(moves, deliveryFaults, batches, restarts, async (made, faults, sizes, turns) => {
+      fc.property(moves, deliveryFaults, batches, restarts, async (made, faults, sizes, turns) => {
         const log = [...opening, ...shuffled(commandsOf(made), faults)];
         const [member, model] = [new Member(), new ReferenceModel()];
         await member.feed(log.map(encodeSessionCommand), sizes, turns);
@@ -179,7 +179,7 @@ const limits = sessionLimits({ maxSessions: 2, maxOutstanding: 3 });
 describe('members that are fed the same log', () => {
   it('produce byte-identical snapshots regardless of batching and restarts', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(anyEntry, { maxLength: 60 }), batches, restarts, async (log, sizes, turns) => {
+      fc.property(fc.array(anyEntry, { maxLength: 60 }), batches, restarts, async (log, sizes, turns) => {
         const [one, other] = [new Member(), new Member()];
         await one.feed(log, [1], new Set());
         await other.feed(log, sizes, turns);
@@ -193,7 +193,7 @@ describe('members that are fed the same log', () => {
   it('stay within `maxSessions` and `maxOutstanding` under either rules version', async () => {
     const commands = anyEntry.filter((data) => data[0] !== limits[0]);
     await fc.assert(
-      fc.asyncProperty(fc.array(commands, { maxLength: 60 }), batches, fc.boolean(), async (log, sizes, isNew) => {
+      fc.property(fc.array(commands, { maxLength: 60 }), batches, fc.boolean(), async (log, sizes, isNew) => {
         const member = new Member();
         await member.feed([...(isNew ? [sessionRules()] : []), limits, ...log], sizes, new Set());
         const { sessions, results } = member.machine.status();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { withSessions } from '../../../src/entries/host/sessions.ts';
 import {
@@ -40,16 +40,16 @@ const command: fc.Arbitrary<SessionCommand> = fc.oneof(
 );
 
 describe('session commands', () => {
-  it('survive an encoding round trip', () => {
-    fc.assert(
+  it('survive an encoding round trip', async () => {
+    await fc.assert(
       fc.property(command, (original) => {
         expect(parseSessionCommand(encodeSessionCommand(original))).toEqual(original);
       }),
     );
   });
 
-  it('fail to parse if truncated or followed by extra bytes', () => {
-    fc.assert(
+  it('fail to parse if truncated or followed by extra bytes', async () => {
+    await fc.assert(
       fc.property(command, fc.nat(), (original, where) => {
         if ('payload' in original || original.type === 'open') return;
         const whole = encodeSessionCommand(original);
@@ -76,18 +76,18 @@ describe('session commands', () => {
     expect(parseSessionCommand(Uint8Array.from(raw))).toBeNull();
   });
 
-  it('are never confused with UTF-8 text', () => {
-    fc.assert(
+  it('are never confused with UTF-8 text', async () => {
+    await fc.assert(
       fc.property(fc.string({ minLength: 1, unit: codePoint }), (text) => parseSessionCommand(bytes(text)) === null),
     );
   });
 
-  it('never make `apply` throw, even with random bytes', () => {
+  it('never make `apply` throw, even with random bytes', async () => {
     const kind = fc.integer({ min: 0xf8, max: 0xff });
     const anyBytes = fc
       .tuple(kind, fc.uint8Array({ maxLength: 30 }))
       .map(([first, rest]) => Uint8Array.of(first, ...rest));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyBytes), (log) => {
         const machine = withSessions(new Ledger());
         const answers = machine.apply(log.map((data, i) => ({ index: i + 1, data })));

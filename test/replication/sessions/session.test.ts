@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { onTestFinished, describe, expect, it } from 'vitest';
 import { ClosedError, QuorateError, TimeoutError } from '../../../src/entries/core.ts';
 import { RequestError, type CallOptions } from '../../../src/entries/host.ts';
@@ -228,7 +228,7 @@ describe('a session under random failures', () => {
   it('applies each command once with the right result, even if every attempt is replayed', async () => {
     const window = fc.integer({ min: 1, max: 5 });
     await fc.assert(
-      fc.asyncProperty(fc.array(fate, { maxLength: 60 }), window, fc.nat(20), async (fates, maxOutstanding, count) => {
+      fc.property(fc.array(fate, { maxLength: 60 }), window, fc.nat(20), async (fates, maxOutstanding, count) => {
         const proposer = new ScriptedProposer();
         const opening = openSession<unknown>(proposer, { clock: proposer.clock, random: () => 0, maxOutstanding });
         proposer.fates = [...fates];

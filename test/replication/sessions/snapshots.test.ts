@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { sessionLimits, withSessions } from '../../../src/entries/host/sessions.ts';
@@ -156,7 +156,7 @@ describe('restoring an invalid session snapshot', () => {
     const [snapshot, own] = [await log.snapshot(), await collect(log.ledger.snapshot())];
     const at = fc.nat(snapshot.length - own.length - 1);
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.tuple(at, fc.nat(255)), { maxLength: 4 }), async (changes) => {
+      fc.property(fc.array(fc.tuple(at, fc.nat(255)), { maxLength: 4 }), async (changes) => {
         const changed = snapshot.slice();
         for (const [offset, byte] of changes) changed[offset] = byte;
         const machine = withSessions({

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.ts';
 import { ChangeLog } from '../../../src/replication/state/change-log.ts';
@@ -79,7 +79,7 @@ const command = fc.record({ steps: fc.array(step, { maxLength: 8 }), fails: fc.b
 describe('collections', () => {
   it('match native collections through random commands, rollbacks and snapshot restores', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(command, { maxLength: 20 }), fc.nat(19), async (commands, at) => {
+      fc.property(fc.array(command, { maxLength: 20 }), fc.nat(19), async (commands, at) => {
         const [log, model] = [new StateLog(everything), new ReferenceModel()];
         const restored: Promise<StateLog>[] = [];
         let then: unknown;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { ByteReader, ByteWriter } from '../../../src/base/codec/bytes.ts';
@@ -73,7 +73,7 @@ describe('seal', () => {
   });
 });
 
-it('a sealed value with arbitrary strings and keys survives serialization unchanged', () => {
+it('a sealed value with arbitrary strings and keys survives serialization unchanged', async () => {
   const unit = fc.constantFrom('a', '1', '\0', '\u00e9', '\ufeff', '\ud83d', '\ude00');
   const text = fc.oneof(fc.string({ unit }), fc.string({ unit, minLength: 48, maxLength: 53 }));
   const numbers = fc.double({ noNaN: true, noDefaultInfinity: true });
@@ -86,5 +86,5 @@ it('a sealed value with arbitrary strings and keys survives serialization unchan
     writeValue(writer, seal(value));
     expect(JSON.stringify(seal(readValue(new ByteReader(writer.written()))))).toBe(JSON.stringify(seal(value)));
   });
-  fc.assert(property, { numRuns: budget(130, 2000) });
+  await fc.assert(property, { numRuns: budget(130, 2000) });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Key } from '../../../src/entries/core.ts';
 import { isBefore } from '../../../src/replication/state/collections/keys.ts';
 import { SortedKeys } from '../../../src/replication/state/collections/sorted-keys.ts';
@@ -17,7 +17,7 @@ describe('SortedKeys', () => {
     ['strings with a common prefix', text.map((rest) => `aa\u0100${rest}`)],
     ['strings that differ late', fc.tuple(unit, text).map(([first, rest]) => `${first}aaaaaaa${rest}`)],
     ['strings and numbers', fc.oneof(text, fc.integer({ min: -50, max: 50 }))],
-  ])('finds the same index as a linear scan among %s, under inserts and removals', (_, key) => {
+  ])('finds the same index as a linear scan among %s, under inserts and removals', async (_, key) => {
     const initialKeys = fc.uniqueArray(key, { minLength: 40, maxLength: 80 });
     const steps = fc.array(fc.tuple(fc.oneof(key, key, key, text, fc.nat(9)), fc.boolean()), { minLength: 60 });
     const property = fc.property(initialKeys, steps, (first, steps) => {
@@ -29,7 +29,7 @@ describe('SortedKeys', () => {
         else if (at % 2 === 0 && at < keys.keys.length) keys.removeKey(at);
       }
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('finds present and absent keys with shared prefixes, looked up in order and in reverse', () => {

@@ -1,5 +1,5 @@
 import { deepStrictEqual, strictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { isBefore, type Range } from '../../../src/replication/state/collections/keys.ts';
 import { entriesOf, SortedPages } from '../../../src/replication/state/collections/sorted-pages.ts';
@@ -36,7 +36,7 @@ function keysOf({
 }
 
 describe('SortedPages', () => {
-  it('gives each iterator a stable view despite interleaved changes and other iterators', () => {
+  it('gives each iterator a stable view despite interleaved changes and other iterators', async () => {
     const step = fc.tuple(fc.constantFrom('set', 'delete', 'begin', 'begin', 'end', 'end'), fc.nat(5));
     const property = fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
       const [pages, model] = [new SortedPages<number, number>(), new SortedMapModel()];
@@ -49,7 +49,7 @@ describe('SortedPages', () => {
       }
       end(loops);
     });
-    fc.assert(property, { numRuns: budget(50, 500) });
+    await fc.assert(property, { numRuns: budget(50, 500) });
   });
 
   it('does not copy a page on write once its iterators have finished', () => {
@@ -65,9 +65,9 @@ describe('SortedPages', () => {
     expect([page!.values, first, copies]).toEqual([[1], [1, 2], 0]);
   });
 
-  it('matches a sorted-map model after random changes, as do its snapshots', () => {
+  it('matches a sorted-map model after random changes, as do its snapshots', async () => {
     const range = fc.record({ from: key, to: key, reverse: fc.boolean() }, { requiredKeys: [] });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 20 }), range, (changes, bounds) => {
         const [pages, model] = [new SortedPages<number, number>(), new SortedMapModel()];
         const snapshots: (readonly [ReturnType<typeof pages.snapshot>, [number, number][]])[] = [];
@@ -96,7 +96,7 @@ describe('SortedPages', () => {
   it.each([
     ['share a long prefix', (n: number) => `services/payment/${n}`],
     ['are mixed with numbers', (n: number) => (n % 3 === 0 ? n : `k${n}`)],
-  ])('finds strings that %s, as pages split, merge and empty', (_, keyOf) => {
+  ])('finds strings that %s, as pages split, merge and empty', async (_, keyOf) => {
     const all = Array.from({ length: 2600 }, (_, n) => keyOf(n)).sort((a, b) => (isBefore(a, b) ? -1 : 1));
     const property = fc.property(fc.array(change, { minLength: 8, maxLength: 20 }), (changes) => {
       const [pages, model] = [new SortedPages<number | string, number>(), new Map<number | string, number>()];
@@ -113,7 +113,7 @@ describe('SortedPages', () => {
       expect(wrong).toEqual([]);
       expect(Array.from(pages.entries(), ([one]) => one)).toEqual(all.filter((one) => model.has(one)));
     });
-    fc.assert(property, { numRuns: budget(4, 300) });
+    await fc.assert(property, { numRuns: budget(4, 300) });
   });
 
   it('finds the right keys after 20,000 inserts and many deletes', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { defineState, map, orderedMap, type Range, type StateKey } from '../../../src/entries/state.ts';
 import { IntervalTree, type Span } from '../../../src/replication/state/watches/interval-tree.ts';
@@ -60,31 +60,27 @@ describe('tuple keys', () => {
     const prefix = key.filter((one) => typeof one !== 'number');
     const range = fc.record({ from: key, to: key, prefix, reverse: fc.boolean() }, { requiredKeys: [] });
     const keys = fc.array(key, { minLength: 300, maxLength: 900, size: 'max' });
-    const property = fc.asyncProperty(
-      keys,
-      fc.array(range, { minLength: 30 }),
-      async ([removed, ...others], ranges) => {
-        const first = new StateLog(state);
-        first.call('add', [removed, ...others]);
-        const log = await first.restored();
-        expect(log.call('remove', removed)).toEqual([true, true]);
-        const sorted = others
-          .sort(compare)
-          .filter((one, at) => compare(one, removed!) !== 0 && (at === 0 || compare(one, others[at - 1]!) !== 0));
-        expect(log.query('sizes')).toEqual([sorted.length, sorted.length]);
-        expect(sorted.flatMap((one) => log.query('has', one))).not.toContain(false);
-        for (const given of ranges) {
-          const { from, to, prefix: begin, reverse } = given;
-          const within = sorted.filter(
-            (one) =>
-              (from === undefined || compare(one, from) >= 0) &&
-              (to === undefined || compare(one, to) < 0) &&
-              (begin === undefined || beginsWith(one, begin)),
-          );
-          expect(log.query('keys', { ...given })).toEqual(reverse === true ? within.reverse() : within);
-        }
-      },
-    );
+    const property = fc.property(keys, fc.array(range, { minLength: 30 }), async ([removed, ...others], ranges) => {
+      const first = new StateLog(state);
+      first.call('add', [removed, ...others]);
+      const log = await first.restored();
+      expect(log.call('remove', removed)).toEqual([true, true]);
+      const sorted = others
+        .sort(compare)
+        .filter((one, at) => compare(one, removed!) !== 0 && (at === 0 || compare(one, others[at - 1]!) !== 0));
+      expect(log.query('sizes')).toEqual([sorted.length, sorted.length]);
+      expect(sorted.flatMap((one) => log.query('has', one))).not.toContain(false);
+      for (const given of ranges) {
+        const { from, to, prefix: begin, reverse } = given;
+        const within = sorted.filter(
+          (one) =>
+            (from === undefined || compare(one, from) >= 0) &&
+            (to === undefined || compare(one, to) < 0) &&
+            (begin === undefined || beginsWith(one, begin)),
+        );
+        expect(log.query('keys', { ...given })).toEqual(reverse === true ? within.reverse() : within);
+      }
+    });
     await fc.assert(property, { numRuns: budget(3, 20) });
   });
 
@@ -110,7 +106,7 @@ describe('tuple keys', () => {
   });
 });
 
-it('an interval tree finds the same ranges as a linear scan, under random adds and deletes', () => {
+it('an interval tree finds the same ranges as a linear scan, under random adds and deletes', async () => {
   const steps = fc.array(fc.tuple(key, key, fc.option(fc.nat(), { freq: 2 }), key), { minLength: 100 });
   const property = fc.property(steps, (all) => {
     const tree = new IntervalTree<number>();
@@ -124,5 +120,5 @@ it('an interval tree finds the same ranges as a linear scan, under random adds a
       expect(found.sort((a, b) => a - b)).toEqual(expected.map(({ item }) => item));
     }
   });
-  fc.assert(property, { numRuns: budget(8, 50) });
+  await fc.assert(property, { numRuns: budget(8, 50) });
 });

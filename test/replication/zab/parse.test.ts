@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseMessage, type ZabMessage } from '../../../src/entries/zab.ts';
 import { message as raftMessage } from '../raft/any-message.ts';
@@ -39,8 +39,8 @@ describe('parseMessage', () => {
     expect(parseMessage({ ...examples[0], state: 'observing' })).toBeUndefined();
   });
 
-  it("accepts log replication messages, and drops Raft's vote messages", () => {
-    fc.assert(
+  it("accepts log replication messages, and drops Raft's vote messages", async () => {
+    await fc.assert(
       fc.property(raftMessage, (message) => {
         expect(parseMessage(message)).toEqual(message.type.includes('Vote') ? undefined : message);
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import type { JobEngine, JobLimits, NewJob, StoredJob } from '../../../src/entries/jobs.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
@@ -105,10 +105,10 @@ export async function compareWithModel(
 ): Promise<void> {
   let queues = 0;
   const steps = fc.array(step, { maxLength: 100, size: 'max' }).map((all) => (endsWithClaim ? [...all, CLAIM] : all));
-  const property = fc.asyncProperty(steps, fc.boolean(), async (steps, hasRate) => {
+  const property = fc.property(steps, fc.boolean(), async (steps, hasRate) => {
     const queue = `${prefix}${queues++}`;
     const model = new ModelEngine(new VirtualClock(0, 1.8e12), { reopensParents: true });
     expect(await runSteps(engine, queue, steps, hasRate)).toEqual(await runSteps(model, queue, steps, hasRate));
   });
-  await fc.assert(property, { numRuns, unbiased: true, endOnFailure: true });
+  await fc.assert(property, { numRuns, plugins: [fc.unbiased()], endOnFailure: true });
 }

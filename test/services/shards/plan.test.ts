@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { plan } from '../../../src/services/shards/plan.ts';
 
@@ -12,8 +12,8 @@ const countOf = (owners: Owners, member: string): number => owners.filter((owner
 const moved = (from: Owners, to: Owners): Owners => from.filter((owner, shard) => owner !== to[shard]);
 
 describe('plan', () => {
-  it('assigns all shards evenly (within one), regardless of member order', () => {
-    fc.assert(
+  it('assigns all shards evenly (within one), regardless of member order', async () => {
+    await fc.assert(
       fc.property(anyOwners, anyMembers, (owners, members) => {
         const planned = plan(owners, members);
         const counts = members.map((member) => countOf(planned, member));
@@ -24,8 +24,8 @@ describe('plan', () => {
     );
   });
 
-  it('moves only a minimal share to a joining member, and only the shards of a leaving member', () => {
-    fc.assert(
+  it('moves only a minimal share to a joining member, and only the shards of a leaving member', async () => {
+    await fc.assert(
       fc.property(anyOwners, anyMembers, fc.constantFrom('0', 'z'), (owners, members, joining) => {
         const before = plan(owners, members);
         const after = plan(before, [...members, joining]);
@@ -36,9 +36,9 @@ describe('plan', () => {
     );
   });
 
-  it('stays the same while it is being carried out, so no shard moves twice', () => {
-    fc.assert(
-      fc.property(anyOwners, anyMembers, fc.infiniteStream(fc.nat()), (start, members, choices) => {
+  it('stays the same while it is being carried out, so no shard moves twice', async () => {
+    await fc.assert(
+      fc.property(anyOwners, anyMembers, fc.iterator(fc.nat(), { minLength: Infinity }), (start, members, choices) => {
         const [owners, goal] = [[...start], plan(start, members)];
         for (;;) {
           const wrong = [...owners.keys()].filter((shard) => owners[shard] !== goal[shard]);

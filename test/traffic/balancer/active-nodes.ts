@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { budget } from '../../support/budget.ts';
 import { events, type play } from './balancer-suite.ts';
 

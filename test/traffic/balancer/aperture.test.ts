@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { deterministicAperture } from 'quorate/balancer';
 
@@ -6,8 +6,8 @@ const names = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => `node-${String(i).padStart(4, '0')}`);
 
 describe('deterministicAperture', () => {
-  it('spreads the combined load of all clients equally over the nodes', () => {
-    fc.assert(
+  it('spreads the combined load of all clients equally over the nodes', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 40 }),
         fc.integer({ min: 1, max: 60 }),
@@ -26,8 +26,8 @@ describe('deterministicAperture', () => {
     );
   });
 
-  it('gives a client a total weight between `minNodes` and `minNodes` + nodes / clients', () => {
-    fc.assert(
+  it('gives a client a total weight between `minNodes` and `minNodes` + nodes / clients', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 40 }),
         fc.integer({ min: 1, max: 60 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError, seededRandom } from 'quorate/core';
 import { NoNodeError, type Balancer, type Lease, type Nodes } from 'quorate/balancer';
@@ -130,8 +130,8 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
   };
 
   describe(`${name}: common balancer behaviour`, () => {
-    it('picks only available nodes with a positive weight, and throws if there are none', () => {
-      fc.assert(
+    it('picks only available nodes with a positive weight, and throws if there are none', async () => {
+      await fc.assert(
         fc.property(events, fc.nat(), (list, seed) => {
           const picks = play(make([], seed), list, context);
           pickable(list).forEach((nodes, i) => {
@@ -142,16 +142,16 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       );
     });
 
-    it('is deterministic for the same events and seed', () => {
-      fc.assert(
+    it('is deterministic for the same events and seed', async () => {
+      await fc.assert(
         fc.property(events, fc.nat(), (list, seed) => {
           expect(play(make([], seed), list, context)).toEqual(play(make([], seed), list, context));
         }),
       );
     });
 
-    it('gives each node its share after any sequence of events', () => {
-      fc.assert(
+    it('gives each node its share after any sequence of events', async () => {
+      await fc.assert(
         fc.property(events, fc.integer({ min: 1, max: 400 }), fc.nat(), (list, count, seed) => {
           const balancer = make([['z', 3]], seed);
           const open: Lease[] = [];
@@ -163,8 +163,8 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       );
     });
 
-    it('picks the same nodes whether or not `nodes` is read in between', () => {
-      fc.assert(
+    it('picks the same nodes whether or not `nodes` is read in between', async () => {
+      await fc.assert(
         fc.property(events, fc.nat(), (list, seed) => {
           const watched = make([], seed);
           const looking = new Proxy(watched, {
@@ -287,8 +287,8 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       expect(picksOf(back).filter((name) => name === 'a').length).toBeGreaterThanOrEqual(1);
     });
 
-    it('gives each node its share of picks regardless of earlier `pickNode` calls', () => {
-      fc.assert(
+    it('gives each node its share of picks regardless of earlier `pickNode` calls', async () => {
+      await fc.assert(
         fc.property(events, fc.array(node), fc.integer({ min: 1, max: 200 }), fc.nat(), (list, given, count, seed) => {
           const balancer = make([['z', 3]], seed);
           const open: Lease[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OverloadedError } from 'quorate/core';
 import {
@@ -76,9 +76,9 @@ describe.each(algorithms)('ConsistentHashing on $name', ({ name, hash }) => {
     for (const key of KEYS) expect(balancer.pick(key).node).toBe(plain.get(key));
   });
 
-  it('picks the most preferred node that is available and below `maxInFlight`', () => {
+  it('picks the most preferred node that is available and below `maxInFlight`', async () => {
     const plain = hash(NAMES);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat({ max: 40 }), { maxLength: 80 }), fc.integer({ min: 1, max: 4 }), (steps, limit) => {
         const balancer = hashing(NAMES, { hash, maxInFlight: limit });
         const loads = new Map(NAMES.map((node) => [node, 0]));

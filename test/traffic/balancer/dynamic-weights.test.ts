@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MalformedError } from 'quorate/core';
 import {
@@ -73,8 +73,8 @@ describe('parseAgentReport', () => {
     expect(() => parseAgentReport(text)).toThrow(MalformedError);
   });
 
-  it('either parses a random string or throws MalformedError', () => {
-    fc.assert(
+  it('either parses a random string or throws MalformedError', async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         try {
           const { weight = 0, maxInFlight = 0 } = parseAgentReport(text);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { EarliestDeadlineFirst } from 'quorate/balancer';
@@ -63,9 +63,9 @@ describe('EarliestDeadlineFirst', () => {
     expect(tally({ pick: () => new EarliestDeadlineFirst(nodes).pick() }, 100).get('a')).toBe(100);
   });
 
-  it('handles weights of any magnitude', () => {
+  it('handles weights of any magnitude', async () => {
     const weight = fc.double({ min: Number.MIN_VALUE, noNaN: true, max: Number.MAX_VALUE });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(weight, { minLength: 1 }), fc.nat(), (weights, seed) => {
         const nodes = weights.map((weight, i) => [`n${i}`, weight] as const);
         const balancer = new EarliestDeadlineFirst(nodes, { random: seededRandom(seed) });

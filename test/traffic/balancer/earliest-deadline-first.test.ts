@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { EarliestDeadlineFirst } from 'quorate/balancer';
@@ -50,8 +50,8 @@ describe('EarliestDeadlineFirst', () => {
     expect(other).toBe(0);
   });
 
-  it('matches the reference model as nodes are added, removed and reweighted', () => {
-    fc.assert(
+  it('matches the reference model as nodes are added, removed and reweighted', async () => {
+    await fc.assert(
       fc.property(longEvents, (list) => {
         const twin = new NaiveQueue();
         const expected = activeAtPicks(list).map((active) => twin.pick(active));
@@ -107,9 +107,9 @@ describe('EarliestDeadlineFirst', () => {
     expect(count).toBeLessThanOrEqual(25);
   });
 
-  it('with `random`, starts as if a random number of picks had been made', () => {
+  it('with `random`, starts as if a random number of picks had been made', async () => {
     const weight = fc.oneof(fc.integer({ min: 1, max: 100 }), fc.double({ min: 0.3, max: 100, noNaN: true }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(weight, { minLength: 1, maxLength: 26 }), fc.nat({ max: 2000 }), (weights, picks) => {
         const nodes = weights.map((weight, i) => [String.fromCharCode(97 + i), weight] as const);
         const picked = new EarliestDeadlineFirst(nodes);

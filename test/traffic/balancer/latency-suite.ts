@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
@@ -64,8 +64,8 @@ export function latencySuite(name: string, make: BalancerFactory, learn: RecordL
   });
 
   describe(`${name}, with latencies`, () => {
-    it('picks the cheaper of two random nodes, according to a reference cost model', () => {
-      fc.assert(
+    it('picks the cheaper of two random nodes, according to a reference cost model', async () => {
+      await fc.assert(
         fc.property(events, fc.nat(), (list, seed) => expectMatchesModel(make, learn, list, seed)),
         { numRuns: budget(50, 500) },
       );

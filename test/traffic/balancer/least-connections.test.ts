@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LeastConnections, type Lease } from 'quorate/balancer';
 import { budget } from '../../support/budget.ts';
@@ -18,8 +18,8 @@ describe('LeastConnections', () => {
     expect(replay(new LeastConnections(recordedNodes(recording)), recording)).toBe(recording.picks);
   });
 
-  it('matches a linear scan under random node changes', () => {
-    fc.assert(
+  it('matches a linear scan under random node changes', async () => {
+    await fc.assert(
       fc.property(events, (list) => {
         expect(play(new LeastConnections(), list, () => undefined)).toEqual(
           playNaive(list, (nodes) => leastBy(nodes, haproxyLoad, ({ turn }) => turn)),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { LeastOutstanding, type Balancer } from 'quorate/balancer';
@@ -17,9 +17,9 @@ describe('LeastOutstanding', () => {
   const picks = (balancer: Balancer, count: number): string =>
     Array.from({ length: count }, () => balancer.pick().node).join('');
 
-  it('matches a linear scan that starts after the last pick, under random node changes', () => {
+  it('matches a linear scan that starts after the last pick, under random node changes', async () => {
     const start = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(events, start, (list, at) => {
         let last = -1;
         const naive = playNaive(list, (nodes) => {

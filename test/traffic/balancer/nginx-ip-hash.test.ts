@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { NginxIpHash, type Nodes } from 'quorate/balancer';
 import { balancerSuite } from './balancer-suite.ts';
@@ -82,7 +82,7 @@ describe('NginxIpHash', () => {
     expect(addresses.map((address) => balancer.pick(address).node)).toEqual(before);
   });
 
-  it('matches a naive reference implementation', () => {
+  it('matches a naive reference implementation', async () => {
     const weights = fc.array(fc.nat({ max: 4 }), { minLength: 1, maxLength: 6 });
     const address = fc.oneof(
       fc.ipV4(),
@@ -90,7 +90,7 @@ describe('NginxIpHash', () => {
       fc.constant('none'),
     );
     const down = fc.array(fc.nat({ max: 5 }), { maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(weights, down, fc.array(address, { maxLength: 10 }), (list, gone, addresses) => {
         const balancer = ipHash(list.map((weight, i) => [`${i}`, weight]));
         for (const i of gone) balancer.setAvailable(`${i}`, false);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NginxLeastConnections } from 'quorate/balancer';
 import { budget } from '../../support/budget.ts';
@@ -18,8 +18,8 @@ describe('NginxLeastConnections', () => {
     expect(replay(new NginxLeastConnections(recordedNodes(recording)), recording)).toBe(recording.picks);
   });
 
-  it('matches a naive reference implementation under random node changes', () => {
-    fc.assert(
+  it('matches a naive reference implementation under random node changes', async () => {
+    await fc.assert(
       fc.property(events, (list) => {
         expect(play(new NginxLeastConnections(), list, () => undefined)).toEqual(playNaive(list, naive));
       }),

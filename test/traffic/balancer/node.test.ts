@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hmacSigner } from 'quorate/balancer/node';
 
@@ -18,10 +18,10 @@ describe('hmacSigner', () => {
     expect(hmacSigner(new TextEncoder().encode(secret)).sign('text')).toBe(hmacSigner(secret).sign('text'));
   });
 
-  it('verifies a signature only for the string that was signed', () => {
+  it('verifies a signature only for the string that was signed', async () => {
     const { sign, verify } = hmacSigner(secret);
     expect(verify('text', sign('text'))).toBe(true);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string(), fc.string(), (text, other) => {
         expect(verify(text, sign(other))).toBe(text === other);
         expect(verify(text, other)).toBe(false);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { Random, WeightedRandom, type Nodes } from 'quorate/balancer';
@@ -99,9 +99,9 @@ describe('WeightedRandom', () => {
     },
   );
 
-  it('gives each node its exact share over a sweep of the random range', () => {
+  it('gives each node its exact share over a sweep of the random range', async () => {
     const weights = fc.array(fc.double({ min: 0.01, max: 100, noNaN: true }), { minLength: 1, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(weights, (list) => {
         const steps = 20_000;
         const balancer = new WeightedRandom(
@@ -126,8 +126,8 @@ describe('WeightedRandom', () => {
     for (const [node, weight] of thousand) expect(Math.abs(counts.get(node)! - 40 * weight)).toBeLessThan(10);
   });
 
-  it('handles weights of any magnitude', () => {
-    fc.assert(
+  it('handles weights of any magnitude', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.double({ min: Number.MIN_VALUE, noNaN: true, max: 1e308 }), { minLength: 1 }),
         fc.integer(),

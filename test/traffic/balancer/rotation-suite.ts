@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Balancer, Nodes } from 'quorate/balancer';
 import { budget } from '../../support/budget.ts';
@@ -37,9 +37,9 @@ export function rotationSuite(name: string, { make, rounds, apart }: RotationTra
     });
 
     if (apart !== undefined)
-      it('stays fair between two nodes while other nodes are added and removed', () => {
+      it('stays fair between two nodes while other nodes are added and removed', async () => {
         const weight = fc.integer({ min: 1, max: 5 });
-        fc.assert(
+        await fc.assert(
           fc.property(longEvents, weight, weight, (list, y, z) => {
             const got = { y: 0, z: 0 };
             const nodes: Nodes = [

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { RoundRobin } from 'quorate/balancer';
@@ -24,8 +24,8 @@ describe('RoundRobin', () => {
     expect(balancer.pick()).toBe(balancer.pick());
   });
 
-  it('continues after the last picked node when nodes are added or removed', () => {
-    fc.assert(
+  it('continues after the last picked node when nodes are added or removed', async () => {
+    await fc.assert(
       fc.property(events, (list) => {
         expect(play(new RoundRobin(), list, () => undefined)).toEqual(naive(list));
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SmoothWeightedRoundRobin } from 'quorate/balancer';
 import { budget } from '../../support/budget.ts';
@@ -27,8 +27,8 @@ rotationSuite('SmoothWeightedRoundRobin', {
 });
 
 describe('SmoothWeightedRoundRobin', () => {
-  it('matches the textbook algorithm for integer weights', () => {
-    fc.assert(
+  it('matches the textbook algorithm for integer weights', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 100 }), { minLength: 1, maxLength: 8 }), (weights) => {
         fc.pre(weights.some((weight) => weight > 0));
         const nodes = weights.map((weight, i) => ({ node: 'abcdefgh'[i]!, weight, current: 0 }));
@@ -46,8 +46,8 @@ describe('SmoothWeightedRoundRobin', () => {
     );
   });
 
-  it("keeps each node's pick count near its fair share as nodes are added, removed and reweighted", () => {
-    fc.assert(
+  it("keeps each node's pick count near its fair share as nodes are added, removed and reweighted", async () => {
+    await fc.assert(
       fc.property(longEvents, (list) => {
         const picks = play(new SmoothWeightedRoundRobin(), list, () => undefined);
         const lags = new Lags();
@@ -86,8 +86,8 @@ describe('SmoothWeightedRoundRobin', () => {
     expect(sequence(balancer, 11)).toBe('acaaaabacaa');
   });
 
-  it('handles weights of any magnitude', () => {
-    fc.assert(
+  it('handles weights of any magnitude', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.double({ min: Number.MIN_VALUE, noNaN: true, max: 1e308 }), { minLength: 1 }),
         (weights) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { StaticRoundRobin } from 'quorate/balancer';
@@ -27,8 +27,8 @@ rotationSuite('StaticRoundRobin', {
 });
 
 describe('StaticRoundRobin', () => {
-  it('builds the same table as the reference algorithm', () => {
-    fc.assert(
+  it('builds the same table as the reference algorithm', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 256 }), { minLength: 1, maxLength: 26 }), (weights) => {
         const table = naiveTable(weights);
         const balancer = new StaticRoundRobin(weights.map((weight, i) => [letters[i]!, weight]));
@@ -37,8 +37,8 @@ describe('StaticRoundRobin', () => {
     );
   });
 
-  it('keeps its position in the table across node changes, like the reference model', () => {
-    fc.assert(
+  it('keeps its position in the table across node changes, like the reference model', async () => {
+    await fc.assert(
       fc.property(longEvents, (list) => {
         const twin = new NaiveTables();
         const expected = activeAtPicks(list).map((active) => twin.pick(active));

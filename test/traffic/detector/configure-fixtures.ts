@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isQuorateError } from '../../../src/entries/core.ts';
 import { configureNfdS, type UnattainableQualityError, type NfdSRequirements } from '../../../src/entries/detector.ts';
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError } from '../../../src/entries/core.ts';
 import {
@@ -43,7 +43,7 @@ describe('configureNfdS', () => {
       return { ...empirical, reaches: empirical.exceeds } as Delay;
     }], // prettier-ignore
   ];
-  it.each(distributions)('finds the longest interval that meets the requirements with %s delays', (_, of) => {
+  it.each(distributions)('finds the longest interval that meets the requirements with %s delays', async (_, of) => {
     catchWarnings();
     const property = fc.property(requirements, fc.double({ min: 1, max: 200, noNaN: true }), (any, scaleMs) => {
       const delay = of(scaleMs);
@@ -64,10 +64,10 @@ describe('configureNfdS', () => {
       }
       for (let interval = from; interval <= longest; interval *= 1.001) expect(works(interval)).toBe(false);
     });
-    fc.assert(property, { numRuns: budget(8, 150) });
+    await fc.assert(property, { numRuns: budget(8, 150) });
   });
 
-  it('finds the longest interval that meets the requirements given only mean and variance', () => {
+  it('finds the longest interval that meets the requirements given only mean and variance', async () => {
     const spread = fc.double({ min: 0.01, max: 2, noNaN: true });
     const property = fc.property(
       requirements,
@@ -98,12 +98,12 @@ describe('configureNfdS', () => {
         }
       },
     );
-    fc.assert(property, { numRuns: budget(10, 200) });
+    await fc.assert(property, { numRuns: budget(10, 200) });
   });
 });
 
 describe('configureNfdE', () => {
-  it('finds the longest interval that meets the requirements', () => {
+  it('finds the longest interval that meets the requirements', async () => {
     catchWarnings();
     const property = fc.property(requirements, fc.double({ min: 0, max: 200, noNaN: true }), (any, deviationMs) => {
       const { detectionTimeMs: detectionBeyondDelayMs, loss } = any;
@@ -126,6 +126,6 @@ describe('configureNfdE', () => {
         expect(recurrence).toBeLessThan(any.mistakeRecurrenceMs * (1 + 1e-6));
       }
     });
-    fc.assert(property, { numRuns: budget(8, 200) });
+    await fc.assert(property, { numRuns: budget(8, 200) });
   });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   ChenNfdE,
@@ -44,7 +44,7 @@ describe('configureNfdS', () => {
     expect(quality).toEqual(qualityOfNfdS({ ...needed, ...options }));
   });
 
-  it('reports the unattainable requirement and its best attainable value', () => {
+  it('reports the unattainable requirement and its best attainable value', async () => {
     const property = fc.property(requirements, fc.double({ min: 1, max: 200, noNaN: true }), fc.boolean(), (any, meanMs, known) => {
       const delay = known ? exponentialDelay(meanMs) : { meanMs, varianceMs2: meanMs ** 2 };
       const error = configureError({ ...any, delay });
@@ -58,7 +58,7 @@ describe('configureNfdS', () => {
       const tooMuch = requirement === 'mistakeRecurrenceMs' ? best! * 1.002 : best! / 1.0001;
       expect(configureError({ ...any, delay, [requirement]: tooMuch })?.requirement).toBe(requirement);
     }); // prettier-ignore
-    fc.assert(property, { numRuns: budget(8, 100) });
+    await fc.assert(property, { numRuns: budget(8, 100) });
   });
 
   const strict: [string, Partial<NfdSRequirements>, string][] = [

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { FailureDetector } from 'quorate/detector';
 import { detectors } from './all-detectors.ts';
@@ -21,8 +21,10 @@ function timesAfter(detector: FailureDetector, at: number): number[] {
 }
 
 describe.each(Object.entries(detectors))('%s', (name, make) => {
-  const property = (check: (detector: FailureDetector, last: number, events: readonly Event[]) => void): void =>
-    fc.assert(
+  const property = async (
+    check: (detector: FailureDetector, last: number, events: readonly Event[]) => void,
+  ): Promise<void> =>
+    await fc.assert(
       fc.property(traces, (events) => {
         const detector = make(INTERVAL);
         play(detector, events);
@@ -30,14 +32,14 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
       }),
     );
 
-  it('suspects exactly from its deadline on', () => {
-    property((detector, last) => {
+  it('suspects exactly from its deadline on', async () => {
+    await property((detector, last) => {
       for (const time of timesAfter(detector, last)) expect(detector.isSuspect(time)).toBe(time >= detector.deadline());
     });
   });
 
-  it('reports a non-negative, non-decreasing suspicion that hits the threshold at the deadline', () => {
-    property((detector, last) => {
+  it('reports a non-negative, non-decreasing suspicion that hits the threshold at the deadline', async () => {
+    await property((detector, last) => {
       const levels = timesAfter(detector, last).map((time) => detector.suspicion(time));
       expect(levels[0]).toBeGreaterThanOrEqual(0);
       levels.forEach((level, i) => expect(level).toBeGreaterThanOrEqual(levels[i - 1] ?? 0));
@@ -46,8 +48,8 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     });
   });
 
-  it('does not change state on `suspicion` or `isSuspect`', () => {
-    property((detector, last) => {
+  it('does not change state on `suspicion` or `isSuspect`', async () => {
+    await property((detector, last) => {
       const before = detector.state();
       for (const time of timesAfter(detector, last)) {
         detector.suspicion(time);
@@ -57,8 +59,8 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     });
   });
 
-  it('behaves identically after its state is saved and restored', () => {
-    fc.assert(
+  it('behaves identically after its state is saved and restored', async () => {
+    await fc.assert(
       fc.property(traces, fc.nat(), (events, at) => {
         const cut = at % events.length;
         const first = make(INTERVAL);
@@ -73,8 +75,8 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     );
   });
 
-  it('is unaffected by other detectors that share its memory pool', () => {
-    fc.assert(
+  it('is unaffected by other detectors that share its memory pool', async () => {
+    await fc.assert(
       fc.property(traces, traces, (events, others) => {
         const alone = make(INTERVAL);
         play(alone, events);
@@ -87,8 +89,8 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     );
   });
 
-  it('ignores reordered and duplicate heartbeats, and invalid sequence numbers', () => {
-    property((detector, last, events) => {
+  it('ignores reordered and duplicate heartbeats, and invalid sequence numbers', async () => {
+    await property((detector, last, events) => {
       const highest = Math.max(...events.map(({ sequence }) => sequence));
       const before = detector.state();
       detector.heartbeat(last + 1, highest);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { configureNfdE, LinkStatistics } from '../../../src/entries/detector.ts';
 import { budget } from '../../support/budget.ts';
@@ -24,7 +24,7 @@ const variance = (values: readonly number[]): number =>
   (mean(values.map((value) => (value - mean(values)) ** 2)) * values.length) / (values.length - 1);
 
 describe('LinkStatistics', () => {
-  it('matches a naive reference implementation', () => {
+  it('matches a naive reference implementation', async () => {
     const heartbeat = fc.record({
       jump: fc.oneof({ weight: 9, arbitrary: fc.integer({ min: -12, max: 4 }) }, fc.constantFrom(30, 1000, 2 ** 40)),
       delay: fc.integer({ min: 0, max: 300 }),
@@ -51,7 +51,7 @@ describe('LinkStatistics', () => {
         }
       },
     );
-    fc.assert(property, { numRuns: budget(50, 300) });
+    await fc.assert(property, { numRuns: budget(50, 300) });
   });
 
   it('recovers the loss rate, mean delay and variance of a simulated link', () => {

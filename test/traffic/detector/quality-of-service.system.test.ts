@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.ts';
 import { exponentialDelay, qualityOfNfdS } from '../../../src/entries/detector.ts';
@@ -7,7 +7,7 @@ import { exponential, exponentialIntegral, midpointSum, continuous, u, uniform }
 import { expectMatchesTheorem5, relativeError } from './quality-of-service-fixtures.ts';
 
 describe('qualityOfNfdS', () => {
-  it('matches the closed form for random exponential delays', () => {
+  it('matches the closed form for random exponential delays', async () => {
     const arbitrary = fc.record({
       intervalMs: fc.double({ min: 1, max: 5000, noNaN: true }),
       intervals: fc.double({ min: 0, max: 12, noNaN: true }),
@@ -20,7 +20,7 @@ describe('qualityOfNfdS', () => {
       fc.pre(u(0, any) > 1e-200);
       expectMatchesTheorem5(any, exponentialIntegral(any, meanMs), 1e-9);
     });
-    fc.assert(property, { numRuns: budget(12, 500) });
+    await fc.assert(property, { numRuns: budget(12, 500) });
   });
 
   it('does almost no extra work when `shiftMs` is 1,000 times larger', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.ts';
 import { empiricalDelay, exponentialDelay, qualityOfNfdE, qualityOfNfdS } from '../../../src/entries/detector.ts';
@@ -157,7 +157,7 @@ describe('qualityOfNfdS', () => {
 });
 
 describe('quality bounds from mean and variance', () => {
-  it('the bounds hold for different distributions with the same mean and variance', () => {
+  it('the bounds hold for different distributions with the same mean and variance', async () => {
     const arbitrary = fc.record({
       intervalMs: fc.double({ min: 5, max: 500, noNaN: true }),
       intervals: fc.double({ min: 0, max: 5, noNaN: true }),
@@ -179,7 +179,7 @@ describe('quality bounds from mean and variance', () => {
         expect(found.mistakesPerSecond).toBeLessThanOrEqual(bound.mistakesPerSecond * (1 + 1e-9));
       }
     });
-    fc.assert(property, { numRuns: budget(15, 300) });
+    await fc.assert(property, { numRuns: budget(15, 300) });
   });
 
   it('NFD-E has the same bounds as NFD-S with delays measured from their mean', () => {

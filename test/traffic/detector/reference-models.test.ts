@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { FailureDetector } from 'quorate/detector';
 import { detectors } from './all-detectors.ts';
@@ -41,8 +41,8 @@ const references: Readonly<Record<string, (events: readonly Event[]) => number>>
 };
 
 describe('detector deadlines on random traces', () => {
-  it.each(Object.entries(detectors))('%s matches its reference implementation', (name, make) => {
-    fc.assert(
+  it.each(Object.entries(detectors))('%s matches its reference implementation', async (name, make) => {
+    await fc.assert(
       fc.property(traces, (events) => {
         const detector: FailureDetector = make(INTERVAL);
         events.forEach(({ type, at, sequence }, i) => {

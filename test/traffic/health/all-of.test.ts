@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { allOf, type HealthSource } from 'quorate/health';
 
@@ -27,14 +27,14 @@ class MockHealthSource implements HealthSource {
   }
 }
 
-it('`allOf` reports a node as healthy to subscribers exactly when all sources do', () => {
+it('`allOf` reports a node as healthy to subscribers exactly when all sources do', async () => {
   const nodes = ['a', 'b'];
   const change = fc.record({
     source: fc.nat({ max: 2 }),
     node: fc.constantFrom(...nodes),
     healthy: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), fc.array(change), (before, after) => {
       const sources = [new MockHealthSource(), new MockHealthSource(), new MockHealthSource()];
       for (const { source, node, healthy } of before) sources[source]!.setHealthy(node, healthy);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { followEndpoints } from 'quorate/balancer/layers';
@@ -92,7 +92,7 @@ describe('dnsEndpoints query schedule', () => {
       fc.constantFrom(dnsError('ESERVFAIL'), dnsError('ENOTFOUND'), []),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(reply, { minLength: 1, maxLength: 20 }), fc.nat(), async (replies, seed) => {
+      fc.property(fc.array(reply, { minLength: 1, maxLength: 20 }), fc.nat(), async (replies, seed) => {
         const dns = new FakeDns();
         dns.a = records(['10.0.0.1']); // start with a good answer to fall back on
         dns.lists(dns.source({ random: seededRandom(seed), minIntervalMs: 20_000, maxIntervalMs: 200_000 }));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { InvalidOptionError } from 'quorate/core';
@@ -175,8 +175,8 @@ describe('OutlierDetector: success rate', () => {
     expect(ejected()).toEqual(['n0']);
   });
 
-  it('ejects no node when all success rates are equal, despite rounding errors', () => {
-    fc.assert(
+  it('ejects no node when all success rates are equal, despite rounding errors', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 5, max: 40 }), fc.integer({ min: 1, max: 99 }), (nodes, failures) => {
         const factors = { successRate: { stdevFactor: 0 }, maxEjected: 1 };
         expect(ejectedAfter(Array<number>(nodes).fill(failures), 100, factors)).toEqual([]);
@@ -356,7 +356,7 @@ describe('OutlierDetector', () => {
     expect(events).toHaveLength(1);
   });
 
-  it('matches a reference model that ticks every millisecond, however rarely it is updated', () => {
+  it('matches a reference model that ticks every millisecond, however rarely it is updated', async () => {
     const options: NaiveOptions = {
       intervalMs: 10,
       baseEjectionMs: 7,
@@ -381,8 +381,11 @@ describe('OutlierDetector', () => {
     });
     const reasons = new Set<string>();
     // Fixed long histories, so that every ejection reason is covered with any seed.
-    const examples = fc.sample(fc.tuple(fc.array(event, { minLength: 250, maxLength: 250 })), { seed: 1, numRuns: 5 });
-    fc.assert(
+    const examples = await fc.sample(fc.tuple(fc.array(event, { minLength: 250, maxLength: 250 })), {
+      seed: 1,
+      numRuns: 5,
+    });
+    await fc.assert(
       fc.property(fc.array(event, { minLength: 20, maxLength: 250 }), (events) => {
         const { minNodes, minRequests, stdevFactor, threshold, ...others } = options;
         const counted = { minNodes, minRequests };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { countResult, type ThresholdState } from 'quorate/health';
 
@@ -37,9 +37,9 @@ describe('rise and fall thresholds', () => {
     expect(transitions(results, rise, fall)).toBe(expected);
   });
 
-  it('matches a reference model that inspects the last `rise` or `fall` results', () => {
+  it('matches a reference model that inspects the last `rise` or `fall` results', async () => {
     const rule = fc.integer({ min: 1, max: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.boolean(), { maxLength: 60 }), rule, rule, (results, rise, fall) => {
         let healthy = true;
         const expected = results.map((_, i) => {

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { OpenList } from '../../../src/traffic/http/node/open-list.ts';
 
-it('an OpenList behaves like a Set under random adds and deletes', () => {
-  fc.assert(
+it('an OpenList behaves like a Set under random adds and deletes', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(5), fc.boolean()), { size: 'medium' }), (steps) => {
       const items = Array.from({ length: 6 }, (_, id) => ({ id, index: 0 }));
       const [list, set] = [new OpenList<(typeof items)[number]>(), new Set<object>()];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
 import { RetryBudget } from 'quorate/resilience';
@@ -26,12 +26,12 @@ describe('RetryBudget', () => {
     expect(budget.balance).toBe(0);
   });
 
-  it('matches a reference count for any sequence of requests and retries', () => {
+  it('matches a reference count for any sequence of requests and retries', async () => {
     const events = fc.array(
       fc.oneof(fc.constant('request' as const), fc.constant('retry' as const), fc.integer({ min: 0, max: 3000 })),
       { maxLength: 200 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(events, fc.integer({ min: 0, max: 5 }), (list, minPerSecond) => {
         let now = 12_345;
         const budget = new RetryBudget({ now: () => now, minPerSecond, ratio: 0.5 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { codePoint } from '../../support/code-point.ts';
 import { ERRORS } from '../../../src/base/core/error-table.ts';
@@ -70,10 +70,10 @@ describe('an error sent as a gRPC status', () => {
     },
   );
 
-  it('preserves any Unicode message of up to 50 characters', () => {
+  it('preserves any Unicode message of up to 50 characters', async () => {
     const texts = fc.string({ unit: codePoint, minLength: 1, maxLength: 50 });
     const property = fc.property(texts, (text) => roundTrip(new RequestError('a', text)).message === text);
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it.each([
@@ -148,7 +148,7 @@ describe('gRPC headers', () => {
 });
 
 describe('messages in a stream', () => {
-  it('are parsed correctly however the bytes are split', () => {
+  it('are parsed correctly however the bytes are split', async () => {
     const cuts = fc.array(fc.nat(200));
     const property = fc.property(fc.array(fc.uint8Array({ maxLength: 20 })), cuts, (messages, at) => {
       const whole = Uint8Array.from(messages.flatMap((bytes, flags) => [...envelope(flags, bytes)]));
@@ -158,7 +158,7 @@ describe('messages in a stream', () => {
       reader.end();
       expect(found).toEqual(messages.map((bytes, flags) => ({ flags, bytes })));
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('are refused when their length has its highest bit set', () => {

@@ -1,5 +1,5 @@
 import { parseEnv } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseDotenv } from '../../../../src/base/config/node/dotenv.ts';
 import { budget } from '../../../support/budget.ts';
@@ -42,9 +42,9 @@ describe('parseDotenv', () => {
     ]);
   });
 
-  it('either rejects random input or parses it like Node.js', () => {
+  it('either rejects random input or parses it like Node.js', async () => {
     const part = fc.constantFrom('A', 'B', '=', ' ', '"', "'", '#', '\n', '\\n', 'x', 'export ', '$');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(part, { maxLength: 12 }), (parts) => {
         const text = `A=${parts.join('')}\nB=1`;
         fc.pre(!/^A= +\n/.test(text)); // from version 22 on, Node.js takes the next line as the value

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   checkEpoch,
@@ -33,8 +33,8 @@ describe('newerMap', () => {
   const history = [ShardMap.byHash(4)];
   for (let i = 0; i < 5; i++) history.push(history[i]!.assign(i % 4, [`node-${i}`]));
 
-  it('keeps the map with the highest epoch, in whatever order maps arrive', () => {
-    fc.assert(
+  it('keeps the map with the highest epoch, in whatever order maps arrive', async () => {
+    await fc.assert(
       fc.property(fc.shuffledSubarray(history, { minLength: 1 }), (arriving) => {
         let mine = arriving[0]!;
         for (const map of arriving) {

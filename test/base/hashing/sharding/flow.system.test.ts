@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FlowNetwork } from '../../../../src/base/hashing/sharding/flow.ts';
 import { budget } from '../../../support/budget.ts';
@@ -60,8 +60,8 @@ describe('a flow network', () => {
   it.each([
     ['a random graph', fc.array(anyEdge, { minLength: 8, maxLength: 24, size: 'max' })],
     ['an assignment network', assignment],
-  ])('finds the min-cost max-flow of %s', (_, networks) => {
-    fc.assert(
+  ])('finds the min-cost max-flow of %s', async (_, networks) => {
+    await fc.assert(
       fc.property(networks, (edges) => {
         const network = new FlowNetwork(VERTICES, edges.length);
         for (const { from, to, capacity, cost } of edges) network.addEdge(from, to, capacity, cost);

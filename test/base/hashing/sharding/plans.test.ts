@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planMoves, rebalance, Rebalancer, ShardMap, type Move, type MoveStep } from 'quorate/hashing/sharding';
 import { budget } from '../../../support/budget.ts';
@@ -47,7 +47,7 @@ function mapsOf(rebalancer: Rebalancer, reports: readonly (readonly [number, boo
 }
 
 describe('a plan', () => {
-  it('keeps the live replicas and zones of every shard, despite abandoned moves and a restart', () => {
+  it('keeps the live replicas and zones of every shard, despite abandoned moves and a restart', async () => {
     const property = fc.property(scenarios, fc.nat(), ({ start, plan, target, dead, reports, maxMovesPerNode }, at) => {
       const first = mapsOf(new Rebalancer(start, plan, { maxMovesPerNode, maxAttempts: 2 }), reports);
       const saved = ShardMap.from(first[at % first.length]!.toJSON());
@@ -60,10 +60,10 @@ describe('a plan', () => {
           expect(fewest(...first, ...second)).toBeGreaterThanOrEqual(fewest(start, target));
         }
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 
-  it('reaches its target, primaries included, in any order of steps and after a restart', () => {
+  it('reaches its target, primaries included, in any order of steps and after a restart', async () => {
     const property = fc.property(scenarios, fc.nat(), ({ start, plan, target, reports, maxMovesPerNode }, at) => {
       const first = mapsOf(new Rebalancer(start, plan, { maxMovesPerNode, maxAttempts: 99 }), reports);
       expect(first.at(-1)!.shards).toEqual(target.shards);
@@ -71,10 +71,10 @@ describe('a plan', () => {
       const second = mapsOf(new Rebalancer(saved, planMoves(saved, target, { matchOrder: true })));
       expect(second.at(-1)!.shards).toEqual(target.shards);
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 
-  it('has every move counted in `Rebalancer.status()`, both before and after it runs', () => {
+  it('has every move counted in `Rebalancer.status()`, both before and after it runs', async () => {
     const property = fc.property(scenarios, ({ start, plan, reports }) => {
       const rebalancer = new Rebalancer(start, plan, { maxAttempts: 1 });
       expect(rebalancer.status().waiting + rebalancer.status().finished).toBe(plan.length);
@@ -82,16 +82,16 @@ describe('a plan', () => {
       const { waiting, finished, abandoned } = rebalancer.status();
       expect([waiting, finished + abandoned.length]).toEqual([0, plan.length]);
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 
-  it('made with `matchOrder` produces the target map, in whatever order its moves are applied', () => {
+  it('made with `matchOrder` produces the target map, in whatever order its moves are applied', async () => {
     const property = fc.property(maps, maps, fc.gen(), (start, target, generate) => {
       const plan = planMoves(start, target, { matchOrder: true });
       const shuffled = generate(() => fc.shuffledSubarray(plan, { minLength: plan.length }));
       expect(shuffled.reduce((map, move) => map.move(move), start).shards).toEqual(target.shards);
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 
   it('finishes when the old and new replicas of a shard do not fit in one map', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planMoves, rebalance, ShardMap, type Move, type RebalanceOptions } from 'quorate/hashing/sharding';
 import { fairShares, zoneLimits } from '../../../../src/base/hashing/sharding/rebalance.ts';
@@ -81,8 +81,8 @@ const cases = fc.record({
 });
 
 describe('rebalance', () => {
-  it('reaches fair loads with the fewest possible copies', () => {
-    fc.assert(
+  it('reaches fair loads with the fewest possible copies', async () => {
+    await fc.assert(
       fc.property(cases, ({ current, weights, replicas }) => {
         const nodes = names(4).filter((_, i) => weights[i]! > 0);
         fc.pre(nodes.length >= replicas);
@@ -108,8 +108,8 @@ describe('rebalance', () => {
     );
   });
 
-  it('reaches fair loads with the fewest possible copies when replicas are spread over zones', () => {
-    fc.assert(
+  it('reaches fair loads with the fewest possible copies when replicas are spread over zones', async () => {
+    await fc.assert(
       fc.property(cases, ({ current, zones, replicas }) => {
         const nodes = names(4);
         const zoneOf = (node: string): string => zones[nodes.indexOf(node)]!;
@@ -153,11 +153,11 @@ describe('rebalance', () => {
     expect(evicted).toEqual(nodes.slice(1));
   });
 
-  it('returns the same plan regardless of node order', () => {
+  it('returns the same plan regardless of node order', async () => {
     const map = ShardMap.byHash(40).move(...rebalance(ShardMap.byHash(40), names(5), { replicas: 2 }));
     const weighted = names(7).map((node, i) => [node, 1 + (i % 3)] as const);
     const expected = rebalance(map, weighted);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(weighted, { minLength: 7 }), (nodes) => {
         expect(rebalance(ShardMap.from(map.toJSON()), nodes)).toEqual(expected);
       }),
@@ -212,12 +212,12 @@ describe('rebalance', () => {
 });
 
 describe('planMoves', () => {
-  it('returns moves that turn the source map into the target map', () => {
+  it('returns moves that turn the source map into the target map', async () => {
     const nodes = fc.array(fc.uniqueArray(fc.constantFrom(...names(6)), { maxLength: 4 }), {
       minLength: 8,
       maxLength: 8,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(nodes, nodes, (before, after) => {
         const [from, to] = [onNodes(before), onNodes(after)];
         const reached = from.move(...planMoves(from, to)).shards.map((shard) => [...shard.nodes].sort());
@@ -263,13 +263,13 @@ describe('fairShares and zoneLimits', () => {
     expect(fairShares(30, claims(0.1, 0.2, 0.7))).toEqual([10, 10, 10]);
   });
 
-  it('shares sum to the total, and are proportional to weights unless clamped by a limit', () => {
+  it('shares sum to the total, and are proportional to weights unless clamped by a limit', async () => {
     const limited = fc.record({
       weight: fc.double({ min: 0.01, max: 100, noNaN: true }),
       min: fc.nat(5),
       more: fc.nat(5),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(limited, { minLength: 1, maxLength: 8 }),
         fc.double({ min: 0, max: 1, noNaN: true }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planMoves, rebalance, Rebalancer, ShardMap, type MoveStep } from 'quorate/hashing/sharding';
 import { budget } from '../../../support/budget.ts';
@@ -45,11 +45,11 @@ describe('a rebalancer', () => {
     maxConcurrentMoves: fc.integer({ min: 1, max: 5 }),
     maxMovesPerNode: fc.integer({ min: 1, max: 3 }),
     /** Chooses which running step completes next, and whether it succeeds. */
-    reports: fc.infiniteStream(fc.tuple(fc.nat(), fc.boolean())),
+    reports: fc.iterator(fc.tuple(fc.nat(), fc.boolean()), { minLength: Infinity }),
   });
 
-  it('reaches the target within the concurrency limits, without under-replicating a shard', () => {
-    fc.assert(
+  it('reaches the target within the concurrency limits, without under-replicating a shard', async () => {
+    await fc.assert(
       fc.property(scenario, ({ before, reports, ...limits }) => {
         const start = onNodes(before);
         const moves = rebalance(start, names(6).slice(1), { replicas: 2 });
@@ -61,7 +61,7 @@ describe('a rebalancer', () => {
           running.push(...rebalancer.next());
           checkLimits(running, limits);
           expect(rebalancer.status().running).toHaveLength(running.length);
-          const [which, succeeds] = reports.next().value;
+          const [which, succeeds] = reports.next().value!;
           const [step] = running.splice(which % running.length, 1);
           if (succeeds) expect(rebalancer.finished(step!).epoch).toBe(++epoch);
           else rebalancer.failed(step!);
@@ -80,9 +80,9 @@ describe('a rebalancer', () => {
     );
   });
 
-  it('resumes from the last saved map after a crash', () => {
+  it('resumes from the last saved map after a crash', async () => {
     catchWarnings();
-    fc.assert(
+    await fc.assert(
       fc.property(scenario, fc.nat(30), ({ before, ...limits }, steps) => {
         const start = onNodes(before);
         const moves = rebalance(start, names(6).slice(1), { replicas: 2 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError } from 'quorate/core';
 import { hashKey32, HashRing } from 'quorate/hashing';
@@ -13,9 +13,9 @@ const splitKeys = fc
   .map((keys) => keys.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b))));
 
 describe('ShardMap.byHash', () => {
-  it('divides the hash space into equal ranges, one per shard', () => {
+  it('divides the hash space into equal ranges, one per shard', async () => {
     const map = ShardMap.byHash(1000, { seed: 7 });
-    fc.assert(
+    await fc.assert(
       fc.property(anyKey, (key) => {
         const { id } = map.locate(key);
         const hash = BigInt(hashKey32(key, 7));
@@ -52,8 +52,8 @@ describe('ShardMap.byHash', () => {
 });
 
 describe('ShardMap.byRange', () => {
-  it('places each key in exactly one shard, by UTF-8 byte order', () => {
-    fc.assert(
+  it('places each key in exactly one shard, by UTF-8 byte order', async () => {
+    await fc.assert(
       fc.property(splitKeys, anyKey, (splits, key) => {
         const map = ShardMap.byRange(splits);
         const bytes = Buffer.from(key as string);
@@ -66,19 +66,19 @@ describe('ShardMap.byRange', () => {
     );
   });
 
-  it('orders astral characters after BMP characters, unlike JavaScript strings', () => {
+  it('orders astral characters after BMP characters, unlike JavaScript strings', async () => {
     expect('\u{1f600}' < '\uffee').toBe(true);
     const map = ShardMap.byRange(['\uffee', '\u{1f600}']);
     expect(['\uffed', '\uffee', '\u{1f600}', '\u{1f601}'].map((key) => map.locate(key).id)).toEqual([0, 1, 2, 2]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: codePoint }), fc.string({ unit: codePoint }), (a, b) => {
         expect(Math.sign(compareKeys(a, b))).toBe(Buffer.compare(Buffer.from(a), Buffer.from(b)));
       }),
     );
   });
 
-  it('splits a range in two, and restores the original shards by merging the halves', () => {
-    fc.assert(
+  it('splits a range in two, and restores the original shards by merging the halves', async () => {
+    await fc.assert(
       fc.property(splitKeys, fc.string({ unit: codePoint, minLength: 1, maxLength: 6 }), anyKey, (splits, at, key) => {
         const map = ShardMap.byRange(splits).assignEach(() => ['a', 'b']);
         fc.pre(!splits.includes(at));
@@ -119,12 +119,12 @@ describe('ShardMap.byRange', () => {
     },
   );
 
-  it('never reuses a shard id, in any sequence of splits and merges', () => {
+  it('never reuses a shard id, in any sequence of splits and merges', async () => {
     const step = fc.tuple(fc.boolean(), fc.nat());
     /** A key in the middle of a range, where keys are numbers of ten digits. */
     const middleOf = ({ start, end }: KeyRange): string =>
       String(Math.floor((Number(start) + Number(end ?? 1e9)) / 2)).padStart(10, '0');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         let map = ShardMap.byRange(['0300000000', '0600000000']);
         const used = new Set([0, 1, 2]);
@@ -217,9 +217,9 @@ describe('shard map JSON', () => {
     splitKeys.map((splits) => ShardMap.byRange(splits)),
   );
 
-  it('round-trips any map', () => {
-    fc.assert(
-      fc.property(maps, fc.infiniteStream(replicas), anyKey, (empty, nodes, key) => {
+  it('round-trips any map', async () => {
+    await fc.assert(
+      fc.property(maps, fc.iterator(replicas, { minLength: Infinity }), anyKey, (empty, nodes, key) => {
         const map = empty.assignEach(() => nodes.next().value as string[]);
         const back = ShardMap.from(JSON.parse(JSON.stringify(map)));
         expect([back.epoch, back.by, back.shards]).toEqual([map.epoch, map.by, map.shards]);
@@ -289,7 +289,7 @@ describe('shard map JSON', () => {
     expect(() => ShardMap.from(value)).toThrow(expect.toSatisfy((error) => isQuorateError(error, 'malformed')));
   });
 
-  it('ShardMap.from throws only `malformed` errors on arbitrary input', () => {
+  it('ShardMap.from throws only `malformed` errors on arbitrary input', async () => {
     const seeds = [hash, range].map((map) => JSON.stringify(map));
     const damaged = fc
       .tuple(fc.constantFrom(...seeds), fc.nat(), fc.nat(), fc.string({ maxLength: 3 }))
@@ -297,7 +297,7 @@ describe('shard map JSON', () => {
         ([text, from, length, by]) =>
           text.slice(0, from % text.length) + by + text.slice((from % text.length) + (length % 5)),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.jsonValue(), fc.anything(), damaged.map(tryParse)), (value) => {
         try {
           ShardMap.from(value).locate('key');

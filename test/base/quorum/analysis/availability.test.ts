@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   and,
@@ -38,8 +38,8 @@ function naiveFailure(system: QuorumSystem, probability: Readonly<Record<string,
 }
 
 describe('resilience', () => {
-  it('matches a brute-force count of tolerated failures for random systems', () => {
-    fc.assert(
+  it('matches a brute-force count of tolerated failures for random systems', async () => {
+    await fc.assert(
       fc.property(anySystem(7), (system) => {
         expect(resilience(system)).toBe(naiveResilience(system));
       }),
@@ -91,9 +91,9 @@ describe('resilience', () => {
 });
 
 describe('failureProbability', () => {
-  it('equals the total probability of all non-quorum sets, for any system', () => {
+  it('equals the total probability of all non-quorum sets, for any system', async () => {
     const chance = fc.double({ min: 0, max: 1, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(anySystem(7), fc.array(chance, { minLength: 7, maxLength: 7 }), (system, chances) => {
         const probability = Object.fromEntries([...'abcdefg'].map((id, i) => [id, chances[i]!]));
         expect(failureProbability(system, probability)).toBeCloseTo(naiveFailure(system, probability), 10);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { failuresToLoseQuorum } from '../../../../src/base/quorum/analysis/failures.ts';
 import { choose, weighted, type Part, type QuorumSystem } from '../../../../src/entries/quorum.ts';
@@ -22,8 +22,8 @@ const groups = fc
     return weighted(parts);
   });
 
-it('failuresToLoseQuorum matches a brute-force search for the smallest fatal set of failures', () => {
-  fc.assert(
+it('failuresToLoseQuorum matches a brute-force search for the smallest fatal set of failures', async () => {
+  await fc.assert(
     fc.property(groups, fc.array(fc.boolean(), { minLength: 9, maxLength: 9 }), (system, isThere) => {
       const { members } = system;
       const present = members.filter((_, i) => isThere[i]);

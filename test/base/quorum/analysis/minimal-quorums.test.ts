@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { and, choose, grid, hierarchical, majority, or, tree, weighted } from '../../../../src/entries/quorum.ts';
 import { minimalQuorums } from '../../../../src/entries/quorum/analysis.ts';
@@ -15,8 +15,8 @@ describe('minimalQuorums', () => {
     expect(minimalQuorums(or(and('c', 'a'), 'b', and('a', 'd'))).map((set) => set.join(''))).toEqual(['ca', 'ad', 'b']);
   });
 
-  it('returns exactly the minimal quorums of any system, without duplicates', () => {
-    fc.assert(
+  it('returns exactly the minimal quorums of any system, without duplicates', async () => {
+    await fc.assert(
       fc.property(anySystem(7), (system) => {
         const found = minimalQuorums(system);
         expect(sortedKeys(found)).toEqual(sortedKeys(naiveMinimal(system)));
@@ -28,16 +28,19 @@ describe('minimalQuorums', () => {
     );
   });
 
-  it.each([1, 2, 3])('returns exactly the minimal quorums that survive %i failures, for any system', (resilience) => {
-    fc.assert(
-      fc.property(anySystem(6), (system) => {
-        fc.pre(resilience <= system.members.length);
-        const naive = minimal(resilientQuorums(system, resilience));
-        expect(sortedKeys(minimalQuorums(system, { resilience }))).toEqual(sortedKeys(naive));
-      }),
-      { numRuns: budget(15, 300) },
-    );
-  });
+  it.each([1, 2, 3])(
+    'returns exactly the minimal quorums that survive %i failures, for any system',
+    async (resilience) => {
+      await fc.assert(
+        fc.property(anySystem(6), (system) => {
+          fc.pre(resilience <= system.members.length);
+          const naive = minimal(resilientQuorums(system, resilience));
+          expect(sortedKeys(minimalQuorums(system, { resilience }))).toEqual(sortedKeys(naive));
+        }),
+        { numRuns: budget(15, 300) },
+      );
+    },
+  );
 
   it('returns the empty quorum for a system in which every set is a quorum', () => {
     expect(minimalQuorums(and())).toEqual([[]]);

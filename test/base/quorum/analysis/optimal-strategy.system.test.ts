@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { majority } from '../../../../src/entries/quorum.ts';
 import { load, minimalQuorums, optimalStrategy } from '../../../../src/entries/quorum/analysis.ts';
@@ -9,7 +9,7 @@ import { anyPair, letters, lowerBound, expectNear } from './optimal-strategy-fix
 describe('optimalStrategy of any system', () => {
   it('achieves an independently computed lower bound on the load', async () => {
     await fc.assert(
-      fc.asyncProperty(anyPair(6), fc.constantFrom(0, 0.25, 0.5, 0.9, 1), async (pair, fraction) => {
+      fc.property(anyPair(6), fc.constantFrom(0, 0.25, 0.5, 0.9, 1), async (pair, fraction) => {
         const strategy = await optimalStrategy({ ...pair, readFraction: fraction });
         expectNear(strategy.load(fraction), lowerBound({ ...pair, fraction, network: 12 }));
         const sum = (picked: typeof strategy.reads): number =>
@@ -23,7 +23,7 @@ describe('optimalStrategy of any system', () => {
 
   it('satisfies the Naor-Wool load bounds, and their exact formula for majorities', async () => {
     await fc.assert(
-      fc.asyncProperty(anySystem(7), async (system) => {
+      fc.property(anySystem(7), async (system) => {
         fc.pre(minimalQuorums(system).every((one) => one.length * 2 > system.members.length));
         const smallest = Math.min(...minimalQuorums(system).map(({ length }) => length));
         const found = await load({ system });

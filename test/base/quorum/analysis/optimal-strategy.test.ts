@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   and,
@@ -243,7 +243,7 @@ it.each<[string, number, QuorumSystem]>([
 describe('optimalStrategy of any system', () => {
   it('minimizes the load even when capacities differ by factors of thousands', async () => {
     await fc.assert(
-      fc.asyncProperty(anyPair(6, 10_000), async (pair) => {
+      fc.property(anyPair(6, 10_000), async (pair) => {
         const found = await load({ ...pair, readFraction: 0.5 });
         expect(found / lowerBound({ ...pair, fraction: 0.5, network: 12 })).toBeLessThan(1.0001);
       }),
@@ -263,7 +263,7 @@ describe('optimalStrategy of any system', () => {
 
   it('minimizes the load within a network load limit', async () => {
     await fc.assert(
-      fc.asyncProperty(anyPair(6), fc.double({ min: 0, max: 1, noNaN: true }), async (pair, position) => {
+      fc.property(anyPair(6), fc.double({ min: 0, max: 1, noNaN: true }), async (pair, position) => {
         const least = (await optimalStrategy({ ...pair, readFraction: 0.5, optimize: 'network' })).networkLoad(0.5);
         const free = (await optimalStrategy({ ...pair, readFraction: 0.5 })).networkLoad(0.5);
         const network = least + position * Math.max(0, free - least) + 1e-7;
@@ -277,7 +277,7 @@ describe('optimalStrategy of any system', () => {
 
   it.each([0, 1, 2])('minimizes latency over all quorums that survive %i failures', async (resilience) => {
     await fc.assert(
-      fc.asyncProperty(anyPair(5), async ({ system: { read }, members }) => {
+      fc.property(anyPair(5), async ({ system: { read }, members }) => {
         const latencies = Object.fromEntries(Object.entries(members).map(([id, one]) => [id, one.latencyMs!]));
         const all = resilientQuorums(read, resilience).map((set) => latencyMs(read, set, latencies));
         const options = { system: read, members, resilience, optimize: 'latencyMs' } as const;

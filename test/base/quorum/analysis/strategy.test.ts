@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/entries/core.ts';
 import { and, isQuorum, majority, or, readWrite } from '../../../../src/entries/quorum.ts';
@@ -158,9 +158,9 @@ describe('uniformStrategy', () => {
 });
 
 describe('quorumLatencyMs', () => {
-  it('returns the time until the fastest members form a quorum, for any system and set', () => {
+  it('returns the time until the fastest members form a quorum, for any system and set', async () => {
     const latency = fc.nat(5);
-    fc.assert(
+    await fc.assert(
       fc.property(anySystem(6), fc.array(latency, { minLength: 6, maxLength: 6 }), (system, values) => {
         const latencies = Object.fromEntries([...'abcdef'].map((id, i) => [id, values[i]!]));
         for (const set of subsets(system.members)) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, MalformedError, seededRandom } from 'quorate/core';
 import { answerComparison, beginComparison, RangeSet, type ComparisonOptions } from 'quorate/merge/ranges';
@@ -50,20 +50,23 @@ const keys = fc.oneof(
 const entries = fc.array(fc.tuple(keys, fc.constantFrom('1', '2')), { maxLength: 400, size: 'max' });
 
 describe('a range comparison', () => {
-  it.each([{}, { maxBytes: 8192 }, { maxKeys: 7 }])('finds all keys in which two sets differ, with %j', (options) => {
-    let differences = 0;
-    fc.assert(
-      fc.property(entries, entries, entries, (both, one, two) => {
-        const [a, b] = [new Map([...both, ...one]), new Map([...both, ...two])];
-        const found = compare(setOf(a), setOf(b), options);
-        expect([...new Set(found.keys[0])].sort()).toEqual(missing(a, b));
-        expect([...new Set(found.keys[1])].sort()).toEqual(missing(b, a));
-        differences += found.keys[0].length;
-      }),
-      { numRuns: budget(4, 500) },
-    );
-    expect(differences).toBeGreaterThan(budget(100, 1000));
-  });
+  it.each([{}, { maxBytes: 8192 }, { maxKeys: 7 }])(
+    'finds all keys in which two sets differ, with %j',
+    async (options) => {
+      let differences = 0;
+      await fc.assert(
+        fc.property(entries, entries, entries, (both, one, two) => {
+          const [a, b] = [new Map([...both, ...one]), new Map([...both, ...two])];
+          const found = compare(setOf(a), setOf(b), options);
+          expect([...new Set(found.keys[0])].sort()).toEqual(missing(a, b));
+          expect([...new Set(found.keys[1])].sort()).toEqual(missing(b, a));
+          differences += found.keys[0].length;
+        }),
+        { numRuns: budget(4, 500) },
+      );
+      expect(differences).toBeGreaterThan(budget(100, 1000));
+    },
+  );
 
   it('finds a difference and terminates even while both sets change', () => {
     const random = seededRandom(1);
@@ -132,7 +135,7 @@ describe('a range comparison message', () => {
   const set = setOf(new Map(Array.from({ length: 2000 }, (_, i) => [`key ${i}`, 'a'])));
   const other = setOf(new Map(Array.from({ length: 2000 }, (_, i) => [`key ${i}`, i % 9 === 0 ? 'b' : 'a'])));
 
-  it('causes only a `MalformedError` or a bounded reply when corrupted', () => {
+  it('causes only a `MalformedError` or a bounded reply when corrupted', async () => {
     const messages = [beginComparison(set)];
     for (let i = 0; i < 4; i++) {
       const { reply } = answerComparison(i % 2 === 0 ? other : set, messages.at(-1)!);
@@ -140,7 +143,7 @@ describe('a range comparison message', () => {
     }
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
     let refused = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...messages), damage, fc.nat(), (message, changes, end) => {
         const damaged = message.slice(0, end % 3 === 0 ? end % message.length : message.length);
         for (const [at, byte] of changes) if (damaged.length > 0) damaged[at % damaged.length] = byte;

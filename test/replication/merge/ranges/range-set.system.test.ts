@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { RangeSet } from 'quorate/merge/ranges';
@@ -36,8 +36,8 @@ describe('RangeSet', () => {
     }
   });
 
-  it('splits a range into nearly equal parts with short boundary keys', () => {
-    fc.assert(
+  it('splits a range into nearly equal parts with short boundary keys', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 2000 }), fc.integer({ min: 1, max: 20 }), (size, count) => {
         const set = new RangeSet();
         for (let i = 0; i < size; i++) set.set(`key ${String(i).padStart(5, '0')} of many`, '');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isNodeId } from '../../../../src/entries/core.ts';
 import type { Member, Membership } from '../../../../src/entries/host.ts';
 import { compareBallots, type Ballot } from '../../../../src/replication/paxos/ballot.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import { MalformedError } from '../../../../src/entries/core.ts';
@@ -26,8 +26,8 @@ const empty = codec.encode({ ...accept, entries: [] });
 const ends = [0, 1, 2].map((count) => codec.encode({ ...accept, entries: entries.slice(0, count) }).length);
 
 describe('multiPaxosCodec', () => {
-  it('round-trips every message', () => {
-    fc.assert(
+  it('round-trips every message', async () => {
+    await fc.assert(
       fc.property(message, (sent) => {
         expect(parseMultiPaxosMessage(codec.decode(codec.encode(sent)))).toEqual(sent);
       }),
@@ -44,8 +44,8 @@ describe('multiPaxosCodec', () => {
     }
   });
 
-  it('reads plain MessagePack as well', () => {
-    fc.assert(
+  it('reads plain MessagePack as well', async () => {
+    await fc.assert(
       fc.property(message, (sent) => {
         expect(codec.decode(plain.encode(sent))).toEqual(plain.decode(plain.encode(sent)));
       }),
@@ -89,8 +89,8 @@ describe('multiPaxosCodec', () => {
     expect(() => codec.decode(bytes)).toThrow(MalformedError);
   });
 
-  it('throws only MalformedError on arbitrary bytes', () => {
-    fc.assert(
+  it('throws only MalformedError on arbitrary bytes', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: 3 }), fc.uint8Array({ maxLength: 80 }), (kind, rest) => {
         try {
           codec.decode(Uint8Array.of(kind, ...rest));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.ts';
 import type { Accept, MultiPaxosMessage, Promised } from '../../../../src/replication/paxos/multi-paxos/messages.ts';
@@ -58,8 +58,8 @@ function invalidValuesFor(field: string): readonly unknown[] {
 }
 
 describe('parseMultiPaxosMessage', () => {
-  it('parses every valid message unchanged', () => {
-    fc.assert(
+  it('parses every valid message unchanged', async () => {
+    await fc.assert(
       fc.property(message, (sent) => {
         expect(parseMultiPaxosMessage(structuredClone(sent))).toEqual(sent);
       }),
@@ -104,7 +104,7 @@ describe('parseMultiPaxosMessage', () => {
     },
   );
 
-  it('never throws when a field is replaced with an arbitrary value', () => {
+  it('never throws when a field is replaced with an arbitrary value', async () => {
     const names = ['type', 'ballot', 'entries', 'votes', 'from', 'next', 'promised', 'ask', 'identity'];
     const value = fc.anything({
       withBigInt: true,
@@ -112,7 +112,7 @@ describe('parseMultiPaxosMessage', () => {
       withNullPrototype: true,
       withSparseArray: true,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(message, fc.constantFrom(...names), value, (base, field, any) => {
         const parsed = parseMultiPaxosMessage({ ...base, [field]: any });
         if (parsed !== undefined) expect(parseMultiPaxosMessage(parsed)).toEqual(parsed);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import { MalformedError, type JournalRecord } from '../../../../src/entries/core.ts';
@@ -26,8 +26,8 @@ function asBufferView({ data, ...rest }: JournalRecord): JournalRecord {
 }
 
 describe('Multi-Paxos record codec', () => {
-  it('round-trips each record independently', () => {
-    fc.assert(
+  it('round-trips each record independently', async () => {
+    await fc.assert(
       fc.property(fc.array(record, { maxLength: 5 }), (written) => {
         expect(encodeRecords('group', written).map((one) => decodeRecord(asBufferView(one)))).toEqual(written);
       }),
@@ -98,8 +98,8 @@ describe('Multi-Paxos record codec', () => {
     expect(() => decodeRecord({ group: 'g', index, data })).toThrow(MalformedError);
   });
 
-  it('throws only MalformedError on arbitrary bytes', () => {
-    fc.assert(
+  it('throws only MalformedError on arbitrary bytes', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: 1 }), fc.uint8Array({ maxLength: 60 }), (index, rest) => {
         try {
           decodeRecord({ group: 'g', index, data: Uint8Array.of(index === 1 ? 1 : 0x82, ...rest) });

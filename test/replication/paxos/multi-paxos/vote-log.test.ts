@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { initialMultiPaxosState } from '../../../../src/entries/paxos/core.ts';
 import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.ts';
@@ -23,9 +23,9 @@ const ballot = { round: 1, proposer: 'a' };
 const entry = (index: number): LogEntry => ({ type: 'command', index, ballot, data: new Uint8Array(1) });
 
 describe('vote log', () => {
-  it("tracks the ballot and journal position of each slot's last vote, in any arrival order", () => {
+  it("tracks the ballot and journal position of each slot's last vote, in any arrival order", async () => {
     const cast = fc.record({ index: fc.integer({ min: 1, max: 12 }), round: fc.integer({ min: 1, max: 3 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(cast, { maxLength: 60 }), (votes) => {
         const log = emptyVotes(50 * 65);
         const naive = new Map<number, number>();
@@ -56,10 +56,10 @@ describe('vote log', () => {
     expect(locateVotes(log, 90)).toEqual({ number: 90, count: 6 });
   });
 
-  it('reads only the last votes of evicted entries, starting with the wanted entry, in any arrival order', () => {
+  it('reads only the last votes of evicted entries, starting with the wanted entry, in any arrival order', async () => {
     const votes = fc.array(fc.integer({ min: 1, max: 14 }), { maxLength: 30 });
     const rest = fc.shuffledSubarray([1, 2, 3, 4, 5, 6, 7, 8, 9, 10], { minLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(votes, rest, fc.integer({ min: 1, max: 4 }), (early, late, firstIndex) => {
         const log = emptyVotes(0);
         const journal = [...early, ...late.filter((index) => !early.includes(index))].map(entry);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FixedTimeout, type FailureDetector } from 'quorate/detector';
 import { measureDetector, type HeartbeatTrace } from 'quorate/testing';
@@ -44,8 +44,8 @@ function withRoundedDeadlines(detector: FailureDetector): FailureDetector {
 }
 
 describe('measureDetector compared with polling', () => {
-  it.each(Object.entries(detectors))('matches a 1 ms poller for %s', (_, make) => {
-    fc.assert(
+  it.each(Object.entries(detectors))('matches a 1 ms poller for %s', async (_, make) => {
+    await fc.assert(
       fc.property(tracesOf(5), (trace) => {
         const polled = pollDetector(() => make(INTERVAL), trace, { warmUp: WARM_UP, silence: 2000 });
         const measured = measureDetector(withRoundedDeadlines(make(INTERVAL)), trace, { warmUpHeartbeats: WARM_UP });

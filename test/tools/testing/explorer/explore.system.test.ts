@@ -73,8 +73,8 @@ describe('properties', () => {
     expect(outcome([[0, 1], [1, 2], [3], [0]])).toEqual(['holds', null, null]); // self-loops do not count as runs
   });
 
-  it('agrees with a brute-force path search on `eventually`', () => {
-    fc.assert(
+  it('agrees with a brute-force path search on `eventually`', async () => {
+    await fc.assert(
       fc.property(arbitraryGraph, fc.nat(11), (edges, goal) => {
         const { outcome } = explore(graph(edges, [eventually('goal', (n) => n === goal)])).properties[0]!;
         expect(outcome).toBe(escapes(edges, goal) ? 'violated' : 'holds');
@@ -91,8 +91,8 @@ describe('properties', () => {
 });
 
 describe('the search', () => {
-  it('visits as many states as the naive explorer, in both search orders', () => {
-    fc.assert(
+  it('visits as many states as the naive explorer, in both search orders', async () => {
+    await fc.assert(
       fc.property(arbitraryGraph, (edges) => {
         const { distinct, generated, depth } = naiveExplore(graph(edges));
         expect(explore(graph(edges))).toMatchObject({ distinct, generated, depth, complete: true });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { always, exploreMachines, type MachineModel, type Property } from '../../../../src/entries/testing.ts';
 import { budget } from '../../../support/budget.ts';
@@ -54,7 +54,7 @@ const sometimesViolated = always<NaiveSystemState>('no two nodes come to 2, and 
 });
 
 describe('exploreMachines compared with the naive explorer', () => {
-  it('finds the same states, transitions and violations for randomly generated machines', () => {
+  it('finds the same states, transitions and violations for randomly generated machines', async () => {
     let violations = 0;
     const check = fc.property(
       tables,
@@ -71,7 +71,7 @@ describe('exploreMachines compared with the naive explorer', () => {
         violations += Number(expected !== null);
       },
     );
-    fc.assert(check, { numRuns: budget(30, 150) });
+    await fc.assert(check, { numRuns: budget(30, 150) });
     expect(violations).toBeGreaterThan(budget(3, 10));
   });
 

@@ -22,8 +22,8 @@ const plain: fc.Arbitrary<unknown> = fc.letrec((tie) => ({
 })).value;
 
 describe('TupleTable', () => {
-  it('assigns the same ids as a Map keyed by strings', () => {
-    fc.assert(
+  it('assigns the same ids as a Map keyed by strings', async () => {
+    await fc.assert(
       fc.property(fc.array(words, { maxLength: 400 }), (tuples) => {
         const table = new TupleTable();
         const reference = new Map<string, number>();
@@ -54,8 +54,8 @@ describe('TupleTable', () => {
 });
 
 describe('FingerprintSet', () => {
-  it('detects duplicate tuples like a Set of strings', () => {
-    fc.assert(
+  it('detects duplicate tuples like a Set of strings', async () => {
+    await fc.assert(
       fc.property(fc.array(words, { maxLength: 400 }), (tuples) => {
         const set = new FingerprintSet();
         const reference = new Set<string>();
@@ -80,8 +80,8 @@ describe('FingerprintSet', () => {
 });
 
 describe('Interner', () => {
-  it('gives two values the same id exactly when they are structurally equal', () => {
-    fc.assert(
+  it('gives two values the same id exactly when they are structurally equal', async () => {
+    await fc.assert(
       fc.property(fc.array(plain, { maxLength: 30 }), (values) => {
         const interner = new Interner(false);
         const texts = new Map<string, number>();
@@ -108,8 +108,8 @@ describe('Interner', () => {
 });
 
 describe('compareValues', () => {
-  it('is a total order that returns 0 only for structurally equal values', () => {
-    fc.assert(
+  it('is a total order that returns 0 only for structurally equal values', async () => {
+    await fc.assert(
       fc.property(plain, plain, plain, (a, b, c) => {
         expect(Math.sign(compareValues(a, b))).toBe(-Math.sign(compareValues(b, a)) + 0);
         expect(compareValues(a, b) === 0).toBe(canonical(a) === canonical(b));

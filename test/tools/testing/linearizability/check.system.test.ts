@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { simulateHistory } from '../../../../bench/histories.ts';
 import { casRegister, keyValue, lock, queue, type HistoryWorkload } from '../../../../bench/subjects.ts';
@@ -34,9 +34,9 @@ function rounded(history: History<unknown, unknown>): History<unknown, unknown> 
 }
 
 describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kind, model]) => {
-  it('agrees with an unoptimized search on longer histories', () => {
+  it('agrees with an unoptimized search on longer histories', async () => {
     let violations = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(longer, swaps, fc.boolean(), (drawn, outputs, isRounded) => {
         const simulated = simulateHistory({ ...kind, ...drawn });
         const right = isRounded ? rounded(simulated) : simulated;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { simulateHistory } from '../../../../bench/histories.ts';
 import {
@@ -23,10 +23,10 @@ const size = fc.record({
 });
 
 describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kind, model]) => {
-  it('finds a valid order for histories that are linearizable by construction', () => {
+  it('finds a valid order for histories that are linearizable by construction', async () => {
     const times = name === 'queue of few values' ? 3 : 10; // repeated values make this model the hardest
     let undecided = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(size, ({ unknown, operations, ...drawn }) => {
         const history = simulateHistory({ ...kind, ...drawn, unknown: unknown / 5, operations: operations * times });
         const result = checkLinearizability(history, model, { maxSteps: 100_000 });
@@ -41,9 +41,9 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
     expect(undecided).toBeLessThan(budget(4, 10));
   });
 
-  it('agrees with a brute-force search on the verdict and the longest valid prefix', () => {
+  it('agrees with a brute-force search on the verdict and the longest valid prefix', async () => {
     let violations = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(size, fc.nat(), fc.nat(), fc.boolean(), (drawn, from, to, plain) => {
         const history = corrupted(simulateHistory({ ...kind, ...drawn }), from, to);
         const naive = checkNaively(history, model);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { EarliestDeadlineFirst, RoundRobin, StaticRoundRobin, type Balancer } from 'quorate/balancer';
 import { followEndpoints, PriorityLevels, type FollowEndpointsOptions } from 'quorate/balancer/layers';
@@ -100,7 +100,7 @@ describe('followEndpoints', () => {
     const name = fc.constantFrom('a', 'b', 'c', 'd', 'e', '');
     const endpoint = fc.oneof(name, fc.record({ node: name, weight: fc.constantFrom(0, 1, 2, -1) }));
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.array(endpoint, { maxLength: 6 }), { maxLength: 8 }), async (lists) => {
+      fc.property(fc.array(fc.array(endpoint, { maxLength: 6 }), { maxLength: 8 }), async (lists) => {
         const balancer = new RoundRobin();
         const { source } = await follow(balancer);
         let twin = new Set<string>();

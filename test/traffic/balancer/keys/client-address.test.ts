@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { clientAddress, trustedProxies } from 'quorate/balancer';
 import { canonicalIp } from 'quorate/id';
@@ -146,8 +146,8 @@ describe.each([
     fc.oneof(outside, inside).map(element),
   );
 
-  it('returns the rightmost untrusted address, whatever the client has prepended', () => {
-    fc.assert(
+  it('returns the rightmost untrusted address, whatever the client has prepended', async () => {
+    await fc.assert(
       fc.property(claim, outside, fc.array(inside, { maxLength: 4 }), (text, client, proxies) => {
         const appended = [client, ...proxies].map(element).join(', ');
         expect(of(`${text},${appended}`)).toBe(client);
@@ -157,17 +157,17 @@ describe.each([
     );
   });
 
-  it('never lets a directly connected client spoof its address', () => {
-    fc.assert(
+  it('never lets a directly connected client spoof its address', async () => {
+    await fc.assert(
       fc.property(claim, outside, (text, client) => {
         expect(of(text, client)).toBe(client);
       }),
     );
   });
 
-  it('matches a naive right-to-left walk over a well-formed list', () => {
+  it('matches a naive right-to-left walk over a well-formed list', async () => {
     const hop = fc.oneof({ weight: 4, arbitrary: inside }, { weight: 2, arbitrary: outside }, fc.constant('unknown'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(hop, { maxLength: 12 }), (hops) => {
         let expected = PROXY;
         for (const address of [...hops].reverse()) {

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ConsistentHashing, cookieKey, headerKey, type HttpRequest, uriKey, urlParameter } from 'quorate/balancer';
 import { budget } from '../../../support/budget.ts';
@@ -44,10 +44,10 @@ describe('uriKey', () => {
     expect(uriKey(options)({ url: 'http://host:80/a/b/c?d=/e/f' })).toBe(key);
   });
 
-  it('matches a character-by-character reference implementation', () => {
+  it('matches a character-by-character reference implementation', async () => {
     const url = fc.string({ unit: fc.constantFrom('/', '?', 'a'), maxLength: 20 }).map((text) => `/${text}`);
     const limit = fc.option(fc.integer({ min: 1, max: 12 }), { nil: undefined });
-    fc.assert(
+    await fc.assert(
       fc.property(url, limit, limit, fc.boolean(), (text, len, depth, whole) => {
         let key = '';
         let slashes = 0;
@@ -93,9 +93,9 @@ describe('urlParameter', () => {
     expect(urlParameter('user')({ url })).toBe(key);
   });
 
-  it('finds an encoded parameter among other parameters', () => {
+  it('finds an encoded parameter among other parameters', async () => {
     const text = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, fc.array(fc.tuple(text, text), { maxLength: 5 }), (name, value, others) => {
         const pairs = [...others.filter(([other]) => other !== name), [name, value] as const];
         const query = pairs.map((pair) => pair.map(encodeURIComponent).join('=')).join('&');
@@ -174,11 +174,11 @@ describe('cookieKey', () => {
     if (cookie !== undefined) expect(cookieKey('session')({ headers: new Headers({ cookie }) })).toBe(key);
   });
 
-  it('finds the first cookie with the given name among other cookies', () => {
+  it('finds the first cookie with the given name among other cookies', async () => {
     const octet = fc.constantFrom(...'!#$%&()*+-./019:<=>?@AZ[]^_`az{|}~');
     const name = fc.string({ unit: fc.constantFrom(...'abAB_-.1'), minLength: 1, maxLength: 4 });
     const value = fc.string({ unit: octet, minLength: 1, maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(name, fc.array(fc.tuple(name, value), { maxLength: 8 }), (wanted, pairs) => {
         const cookie = pairs.map((pair) => pair.join('=')).join('; ');
         const expected = pairs.find(([other]) => other === wanted)?.[1];

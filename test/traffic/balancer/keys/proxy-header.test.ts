@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseProxyHeader, type ProxyEndpoint } from 'quorate/balancer';
 import { MalformedError } from 'quorate/core';
@@ -154,10 +154,10 @@ describe('the PROXY protocol, version 2', () => {
   });
 });
 
-it('parseProxyHeader round-trips random addresses in both protocol versions', () => {
+it('parseProxyHeader round-trips random addresses in both protocol versions', async () => {
   const ip = fc.oneof(fc.tuple(fc.ipV4(), fc.ipV4()), fc.tuple(fc.ipV6(), fc.ipV6()));
   const port = fc.nat({ max: 65_535 });
-  fc.assert(
+  await fc.assert(
     fc.property(ip, port, port, ([from, to], fromPort, toPort) => {
       const source = { address: canonicalIp(from)!, port: fromPort };
       const destination = { address: canonicalIp(to)!, port: toPort };

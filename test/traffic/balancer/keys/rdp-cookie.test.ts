@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { rdpCookie } from 'quorate/balancer';
 import { MalformedError } from 'quorate/core';
@@ -67,9 +67,9 @@ describe('rdpCookie', () => {
     expectMalformed(request(`Cookie: mstshash=${name}x\r\n`));
   });
 
-  it('round-trips random cookie values', () => {
+  it('round-trips random cookie values', async () => {
     const value = fc.string({ unit: fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code)), maxLength: 60 }); // prettier-ignore
-    fc.assert(
+    await fc.assert(
       fc.property(value, value, (name, rest) => {
         const cookie = name.replaceAll('\r\n', '');
         fc.pre(!`${cookie}\r\n`.slice(0, -1).includes('\r\n'));

@@ -1,5 +1,5 @@
 import { BlockList } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { trustedProxies } from 'quorate/balancer';
 import { canonicalIp } from 'quorate/id';
@@ -38,13 +38,13 @@ describe('trustedProxies', () => {
       expect(all(text)).toBe(false);
   });
 
-  it("agrees with Node's `net.BlockList`", () => {
+  it("agrees with Node's `net.BlockList`", async () => {
     const entry = fc.tuple(ip, fc.nat({ max: 128 })).map(([address, length]) => {
       const text = canonicalIp(address)!;
       const family = text.includes(':') ? ('ipv6' as const) : ('ipv4' as const);
       return { text, family, bits: Math.min(length, family === 'ipv4' ? 32 : 128) };
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(entry, { maxLength: 4 }), fc.array(ip, { maxLength: 20 }), (entries, addresses) => {
         // One list per family, because BlockList matches IPv4 addresses against IPv6 prefixes.
         const lists = { ipv4: new BlockList(), ipv6: new BlockList() };

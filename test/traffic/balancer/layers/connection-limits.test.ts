@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ClosedError, InvalidOptionError, OverloadedError, TimeoutError } from 'quorate/core';
 import { ConsistentHashing, LeastConnections, NoNodeError, RoundRobin, type Lease } from 'quorate/balancer';
@@ -205,7 +205,7 @@ describe('ConnectionLimits', () => {
       { weight: 2, arbitrary: fc.record({ type: fc.constant('toggle' as const), node: fc.constantFrom('a', 'b') }) },
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(event, { maxLength: 60 }), async (list) => {
+      fc.property(fc.array(event, { maxLength: 60 }), async (list) => {
         const { limits } = limitsOf(['a', 'b'], { maxPerNode: 2, maxQueued: 1000 });
         const down = new Set<string>();
         const held: Lease[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LeastConnections, NoNodeError, RoundRobin, type Balancer, type Lease } from 'quorate/balancer';
 import {
@@ -74,8 +74,8 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
   const balancerOf = (inner: () => Balancer = () => new RoundRobin()): Balancer => make(inner);
 
   describe(`${name}: common grouping behaviour`, () => {
-    it('returns a node as long as any group has an eligible node', () => {
-      fc.assert(
+    it('returns a node as long as any group has an eligible node', async () => {
+      await fc.assert(
         fc.property(events, (list) => {
           const picks = play(balancerOf(), list, () => undefined);
           pickable(list).forEach((nodes, i) => {
@@ -85,8 +85,8 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
       );
     });
 
-    it('reaches every eligible node in every group as earlier picks are excluded', () => {
-      fc.assert(
+    it('reaches every eligible node in every group as earlier picks are excluded', async () => {
+      await fc.assert(
         fc.property(events, (list) => {
           const balancer = balancerOf();
           play(balancer, list, () => undefined);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   ConsistentHashing,
@@ -199,8 +199,8 @@ describe('Layer', () => {
     expect(() => new Gate(new RoundRobin(['a']))).toThrow('inner is an object; it must be an empty balancer');
   });
 
-  it('behaves like the inner balancer when it blocks and scales nothing', () => {
-    fc.assert(
+  it('behaves like the inner balancer when it blocks and scales nothing', async () => {
+    await fc.assert(
       fc.property(events, (list) => {
         const plain = play(new LeastConnections(), list, () => undefined);
         expect(play(new Gate(new Gate(new LeastConnections())), list, () => undefined)).toEqual(plain);
@@ -391,9 +391,9 @@ describe('pickExcept', () => {
     expect(balancer.pick('key').node).toBe(second);
   });
 
-  it('picks an eligible, non-excluded node after any events, and leaves eligibility unchanged', () => {
+  it('picks an eligible, non-excluded node after any events, and leaves eligibility unchanged', async () => {
     const node: fc.Arbitrary<string> = fc.constantFrom('a', 'b', 'c', 'd', 'e');
-    fc.assert(
+    await fc.assert(
       fc.property(events, fc.array(node), (list, except) => {
         const balancer: Balancer = new HealthGate(new RoundRobin());
         play(balancer, list, () => undefined);

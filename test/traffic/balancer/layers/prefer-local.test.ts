@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import {
@@ -156,9 +156,9 @@ describe('PreferLocal', () => {
     expect(draws).toBe(5);
   });
 
-  it('matches a reference formula for `localShare` after any events', () => {
+  it('matches a reference formula for `localShare` after any events', async () => {
     const shareOfClients = fc.double({ min: 0.01, max: 1, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(events, shareOfClients, (list, localShareOfClients) => {
         const zoneOf = (node: string): string => (node < 'd' ? 'a' : 'b');
         const balancer = zones({ zoneOf, localShareOfClients });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LeastConnections, NoNodeError, replaceNodes, RoundRobin } from 'quorate/balancer';
 import {
@@ -187,8 +187,8 @@ describe('PriorityLevels', () => {
     expect(balancer.pick()).toBe(balancer.pick());
   });
 
-  it('keeps level counts consistent with a reference model after any events', () => {
-    fc.assert(
+  it('keeps level counts consistent with a reference model after any events', async () => {
+    await fc.assert(
       fc.property(events, (list) => {
         const nodes = new Map<string, { weight: number; available: boolean }>();
         const balancer = levels();

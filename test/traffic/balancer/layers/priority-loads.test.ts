@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { priorityLoads } from 'quorate/balancer/layers';
 import { InvalidOptionError } from 'quorate/core';
@@ -79,9 +79,9 @@ describe('priorityLoads', () => {
     expect(priorityLoads([0.5, 0.25, 1], { overprovisioning: 1 })).toEqual([50, 25, 25]);
   });
 
-  it('returns integer loads that sum to 100, filling healthy levels in priority order', () => {
+  it('returns integer loads that sum to 100, filling healthy levels in priority order', async () => {
     const share = fc.oneof(fc.constant(0), fc.double({ min: 0, max: 1, noNaN: true }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(share, { maxLength: 12 }), (shares) => {
         const found = priorityLoads(shares);
         const healths = shares.map((one) => Math.min(100, Math.floor(140 * one + 1e-9)));

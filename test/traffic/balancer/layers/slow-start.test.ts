@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   ConsistentHashing,
@@ -239,7 +239,7 @@ describe('SlowStart', () => {
     expect(picks).toBeLessThan(share * 1.01);
   });
 
-  it('matches the weights of a reference model under random node changes', () => {
+  it('matches the weights of a reference model under random node changes', async () => {
     const node = fc.constantFrom('a', 'b', 'c');
     const event = fc.record({
       node,
@@ -247,7 +247,7 @@ describe('SlowStart', () => {
       weight: fc.integer({ min: 0, max: 4 }),
       ms: fc.integer({ min: 0, max: 60 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 60 }), (events) => {
         const { time, scale, balancer } = setUp({ windowMs: 100 });
         const since = new Map<string, number>();

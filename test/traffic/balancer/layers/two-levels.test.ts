@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   ConsistentHashing,
@@ -166,8 +166,8 @@ describe('TwoLevels', () => {
     expect(groups.nodes).toEqual(['b', 'a']);
   });
 
-  it('gives each group the combined share of its nodes after any events', () => {
-    fc.assert(
+  it('gives each group the combined share of its nodes after any events', async () => {
+    await fc.assert(
       fc.property(events, (list) => {
         const groupOf = (node: string): string => (node < 'c' ? 'low' : 'high');
         const groups = new SmoothWeightedRoundRobin();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatGpid, type Gpid } from '../../../../src/entries/id.ts';
 
 /** The gpid of an incarnation of a process. A higher `run` has a later start time. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextRandom, seedRandom } from '../../../../src/entries/core.ts';
 import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.ts';
@@ -52,7 +52,7 @@ const action = fc.oneof(
 );
 
 describe('DeadlineQueue', () => {
-  it('matches a sorted list under random operations', () => {
+  it('matches a sorted list under random operations', async () => {
     const run = (tickMs: number, start: number, actions: readonly object[]): void => {
       const [queue, naive] = [new DeadlineQueue(tickMs), new NaiveQueue(tickMs)];
       let now = start;
@@ -67,7 +67,9 @@ describe('DeadlineQueue', () => {
       }
     };
     const start = fc.oneof(fc.constant(0), fc.integer({ min: -1000, max: 1e12 }));
-    fc.assert(fc.property(tick, start, fc.array(action, { maxLength: 100 }), run), { numRuns: budget(200, 1000) });
+    await fc.assert(fc.property(tick, start, fc.array(action, { maxLength: 100 }), run), {
+      numRuns: budget(200, 1000),
+    });
   });
 
   it('returns Infinity for a deadline that was never set', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   Bertier,
@@ -24,7 +24,7 @@ const RUN = runOf(2, 1);
 const BEAT = { type: 'beat', run: RUN, sequence: 3, sentAt: 4.5, intervalMs: 1000 } as const;
 
 describe('parsing untrusted heartbeat messages', () => {
-  it('either rejects arbitrary input or returns a message within all limits', () => {
+  it('either rejects arbitrary input or returns a message within all limits', async () => {
     const check = (value: unknown): void => {
       const message = parseMessage(value);
       if (message === undefined) return;
@@ -37,7 +37,7 @@ describe('parsing untrusted heartbeat messages', () => {
       expect(entries.length).toBeLessThanOrEqual(MAX_METADATA_ENTRIES);
       expect(entries.flat().join('').length).toBeLessThanOrEqual(MAX_METADATA_CHARACTERS);
     };
-    fc.assert(fc.property(fc.oneof(fuzzedMessage, fc.anything()), check), { numRuns: budget(500, 3000) });
+    await fc.assert(fc.property(fc.oneof(fuzzedMessage, fc.anything()), check), { numRuns: budget(500, 3000) });
   });
 
   it.each([
@@ -179,7 +179,7 @@ describe('a hostile peer', () => {
     expect(run.peer('b')).toMatchObject({ lastSentAt: 7, lost: 0 });
   });
 
-  it('cannot affect the status of other peers', () => {
+  it('cannot affect the status of other peers', async () => {
     const actions = fc.array(fc.tuple(fc.integer({ min: 0, max: 900 }), fuzzedMessage), { maxLength: 50 });
     const check = (hostile: readonly (readonly [number, unknown])[]): void => {
       const run = new MachineRun({ watchAll: true });
@@ -195,6 +195,6 @@ describe('a hostile peer', () => {
       const ofB = run.takeEvents().filter((what) => what.endsWith(' b'));
       expect(ofB).toEqual(hostile.length === 0 ? [] : ['trusted b', 'suspected b']);
     };
-    fc.assert(fc.property(actions, check), { numRuns: budget(30, 100) });
+    await fc.assert(fc.property(actions, check), { numRuns: budget(30, 100) });
   });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OverloadedError, TimeoutError } from 'quorate/core';
 import { Bulkhead, CircuitBreaker, type CircuitBreakerOptions } from 'quorate/resilience';
@@ -19,7 +19,7 @@ async function failTwice(breaker: CircuitBreaker): Promise<void> {
 }
 
 describe('CircuitBreaker', () => {
-  it.each([{ windowCalls: 5 }, { windowMs: 100 }])('matches the reference model with %o', (window) => {
+  it.each([{ windowCalls: 5 }, { windowMs: 100 }])('matches the reference model with %o', async (window) => {
     const settings = fc.record({
       failureRate: fc.constantFrom(0.25, 0.5, 1),
       minCalls: fc.integer({ min: 1, max: 5 }),
@@ -35,7 +35,7 @@ describe('CircuitBreaker', () => {
       }),
       { maxLength: 150, size: 'max' },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(settings, steps, (drawn, all) => {
         const options = { ...drawn, ...window, openMs: 50, maxOpenMs: 1e9, probeTimeoutMs: 60 };
         const { clock, breaker } = setUp(options);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ClosedError, OverloadedError, type Clock } from 'quorate/core';
 import { LeakyQueue, type LeakyQueueOptions } from 'quorate/resilience';
@@ -19,7 +19,7 @@ const timersOf = (clock: VirtualClock): Pick<Clock, 'after' | 'wall'> => ({
 describe('LeakyQueue', () => {
   it('releases calls at the same times as the reference model', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.nat(150), { maxLength: 40 }), async (pauses) => {
+      fc.property(fc.array(fc.nat(150), { maxLength: 40 }), async (pauses) => {
         const { clock, queue } = setUp();
         let sum = 0;
         const arrivals = pauses.map((pause) => (sum += pause));

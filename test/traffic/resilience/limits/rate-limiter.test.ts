@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
 import { gcra, RateLimiter, slidingCounter, slidingLog, type RateLimiterOptions } from 'quorate/resilience';
@@ -22,13 +22,13 @@ describe('RateLimiter', () => {
     ['gcra', gcra, naiveBucket],
     ['slidingCounter', slidingCounter, naiveCounter],
     ['slidingLog', slidingLog, naiveLog],
-  ] as const)('%s matches its reference model for each key', (_, algorithm, naive) => {
+  ] as const)('%s matches its reference model for each key', async (_, algorithm, naive) => {
     const rules = fc.record({ limit: fc.integer({ min: 1, max: 12 }), windowMs: fc.integer({ min: 1, max: 200 }) });
     const calls = fc.array(fc.tuple(fc.nat(40), fc.integer({ min: 1, max: 3 }), fc.constantFrom('a', 'b')), {
       maxLength: 200,
       size: 'max',
     });
-    fc.assert(
+    await fc.assert(
       fc.property(rules, fc.integer({ min: 1, max: 12 }), calls, ({ limit, windowMs }, drawn, all) => {
         const burst = algorithm === gcra ? drawn : limit;
         const limiter = make({ limit, windowMs, algorithm, ...(algorithm === gcra && { burst }) });
@@ -43,8 +43,8 @@ describe('RateLimiter', () => {
     );
   });
 
-  it('refuses a call just before `retryAfterMs` elapses, and allows it afterwards', () => {
-    fc.assert(
+  it('refuses a call just before `retryAfterMs` elapses, and allows it afterwards', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(gcra, slidingCounter, slidingLog),
         fc.array(fc.nat(300), { minLength: 30, maxLength: 60 }),

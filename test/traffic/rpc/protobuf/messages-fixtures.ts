@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { codePoint } from '../../../support/code-point.ts';
 import { messageCodec, type Fields } from '../../../../src/traffic/rpc/protobuf/messages.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MalformedError } from '../../../../src/base/core/errors.ts';
 import { stock } from './shop.ts';
@@ -7,9 +7,9 @@ import { codec, values, written } from './messages-fixtures.ts';
 it.each([
   ['messageCodec', codec],
   ['the codec of a .proto file', stock.codec!.of('', 'echoAll')!.input],
-])('%s throws only MalformedError for truncated and random bytes', (_, reader) => {
+])('%s throws only MalformedError for truncated and random bytes', async (_, reader) => {
   const cut = fc.tuple(values.map(written), fc.nat()).map(([bytes, at]) => bytes.subarray(0, at % (bytes.length + 1)));
-  const errors = fc.sample(fc.oneof(cut, fc.uint8Array()), { numRuns: 400 }).flatMap((bytes) => {
+  const errors = (await fc.sample(fc.oneof(cut, fc.uint8Array()), { numRuns: 400 })).flatMap((bytes) => {
     try {
       return (reader.decode(bytes), []);
     } catch (error) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toBytes } from '../../../../src/services/coordination/etcd-server/protobuf.ts';
 import { messageCodec } from '../../../../src/traffic/rpc/protobuf/messages.ts';
@@ -8,16 +8,16 @@ import { codec, fields, Message, values, written } from './messages-fixtures.ts'
 const RUNS = { numRuns: budget(40, 300) };
 
 describe('messageCodec', () => {
-  it('reads what protobufjs writes', () => {
-    fc.assert(
+  it('reads what protobufjs writes', async () => {
+    await fc.assert(
       fc.property(values, (value) => void expect(codec.decode(written(value))).toEqual(value)),
       RUNS,
     );
   });
 
-  it('writes what protobufjs reads', () => {
+  it('writes what protobufjs reads', async () => {
     const through = (value: object) => Message.toObject(Message.decode(codec.encode(value)), { longs: BigInt });
-    fc.assert(
+    await fc.assert(
       fc.property(values, (value) => void expect(through(value)).toEqual(value)),
       RUNS,
     );
@@ -29,9 +29,9 @@ describe('messageCodec', () => {
     expect(found).toEqual({ data: Uint8Array.of(0, 255, 97), id: -9223372036854775807n });
   });
 
-  it('skips the fields that it does not know', () => {
+  it('skips the fields that it does not know', async () => {
     const few = messageCodec<{ text?: string }>({ text: fields['text']! });
-    fc.assert(
+    await fc.assert(
       fc.property(values, (value) => few.decode(written(value)).text === value.text),
       RUNS,
     );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError, QuorateError } from 'quorate/core';
 import { NoNodeError, replaceNodes, RoundRobin } from 'quorate/balancer';
@@ -179,9 +179,9 @@ describe('CookieSessions in prefix mode', () => {
     expect(sessionsOf({ ...options, signer }).pick(set).forward).toBe('JSESSIONID=x');
   });
 
-  it('round-trips any cookie value', () => {
+  it('round-trips any cookie value', async () => {
     const value = fc.string({ unit: fc.constantFrom(...'ab~|"=%'), maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(value, fc.boolean(), (text, signed) => {
         const { pick } = sessionsOf({ ...options, ...(signed && { signer }) });
         const { lease, respond } = pick();
@@ -359,13 +359,13 @@ describe('a retry', () => {
 });
 
 describe('untrusted cookies', () => {
-  it('arbitrary cookie headers never cause an exception', () => {
+  it('arbitrary cookie headers never cause an exception', async () => {
     const text = fc.oneof(
       fc.string({ unit: codePoint }),
       fc.string({ unit: fc.constantFrom(...'SRV=;|~" a0%') }).map((rest) => `SRV=${rest}`),
     );
     const mode = fc.constantFrom('insert' as const, 'rewrite' as const, 'prefix' as const);
-    fc.assert(
+    await fc.assert(
       fc.property(text, fc.array(text, { maxLength: 3 }), mode, fc.boolean(), (cookies, setCookies, how, signed) => {
         const expiry = how === 'insert' && signed && { maxIdleMs: 1000, maxLifeMs: 1000 };
         const { sessions, pick } = sessionsOf({ mode: how, ...(signed && { signer }), ...expiry });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ClosedError, isQuorateError, seededRandom } from 'quorate/core';
 import { NoNodeError, RoundRobin, type Lease } from 'quorate/balancer';
@@ -365,8 +365,8 @@ describe('a session table', () => {
     { weight: 1, arbitrary: fc.record({ forget: fc.constantFrom('u', 'v', 'w') }) },
   );
 
-  it('matches a list-based reference model under random events', () => {
-    fc.assert(
+  it('matches a list-based reference model under random events', async () => {
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 100 }), (events) => {
         const { table, time } = tableOf(['a', 'b', 'c'], { idleMs: IDLE_MS, maxSessions: MAX_SESSIONS });
         let sessions: { key: string; node: string; usedAt: number }[] = [];
