@@ -1,4 +1,3 @@
-import { groupBy } from '../collections/grouped.ts';
 import { InvalidOptionError } from '../core/errors.ts';
 import { checkFunction, checkNumber } from '../core/options.ts';
 import type { ConsistentHash } from './consistent-hash.ts';
@@ -45,7 +44,7 @@ interface ZonedNode {
  * so on.
  */
 function interleaveZones(nodes: readonly ZonedNode[], depth: number): ZonedNode[] {
-  const zones = groupBy(nodes, ({ path }) => path[depth]);
+  const zones = Map.groupBy(nodes, ({ path }) => path[depth]);
   if (zones.size === 1 && nodes.every(({ path }) => path.length <= depth)) return [...nodes];
   const ranked = Array.from(zones.values(), (inZone) => interleaveZones(inZone, depth + 1)).flatMap((inZone) =>
     inZone.map((node, rank) => ({ node, rank })),

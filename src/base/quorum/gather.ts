@@ -10,7 +10,7 @@ import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } 
 import { isError, reasonOf } from '../core/reason.ts';
 import { ignoreRejection, isPromise } from '../core/callback-results.ts';
 import { checkClock } from '../core/system.ts';
-import { checkSignal, deferred, holdProcess, linkAbortToBody, onAbort, onDeadline } from '../waiting/index.ts';
+import { checkSignal, holdProcess, linkAbortToBody, onAbort, onDeadline } from '../waiting/index.ts';
 import { checkResponse } from '../core/check-response.ts';
 import { isErrorStatus, isServerFailure, responseStatusOf } from '../core/http-status.ts';
 import { isUsersOwn } from '../core/outcome.ts';
@@ -156,7 +156,7 @@ export class GatherCall<Answer> {
   readonly #request: MemberRequest<Answer>;
   readonly #system: QuorumSystem;
   readonly #options: WithAsyncAccepts<GatherOptions<Answer>, Answer>;
-  readonly #decision = deferred<Gathered<Answer>>();
+  readonly #decision = Promise.withResolvers<Gathered<Answer>>();
   readonly #yes = new Map<NodeId, Answer>();
   readonly #no = new Map<NodeId, unknown>();
   readonly #unknown = new Map<NodeId, unknown>();
@@ -164,7 +164,7 @@ export class GatherCall<Answer> {
   readonly #controllers = new Map<NodeId, AbortController>();
   /** The state of each member, in the order of `system.members`. */
   readonly #states: number[];
-  readonly #settled = deferred<Gathered<Answer>>();
+  readonly #settled = Promise.withResolvers<Gathered<Answer>>();
   readonly #releaseKeepAlive: Cancel;
   readonly #cancelTimeout: Cancel;
   #cancelHedge: Cancel | undefined;

@@ -6,7 +6,7 @@ import type { Cancel, Clock } from '../core/clock.ts';
 import type { NodeId } from '../core/node-id.ts';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.ts';
 import { checkClock } from '../core/system.ts';
-import { deferred, onAbort, onDeadline } from '../waiting/index.ts';
+import { onAbort, onDeadline } from '../waiting/index.ts';
 import {
   DEFAULT_TIMEOUT_MS,
   DELAY_RANGE,
@@ -79,7 +79,7 @@ export async function sloppyQuorum<Answer>(
 /** The write for one home, which succeeds once the home or a fallback has accepted it. */
 class HomeWrite<Answer> {
   readonly home: NodeId;
-  readonly result = deferred<Held<Answer>>();
+  readonly result = Promise.withResolvers<Held<Answer>>();
   /** The requests that are pending or accepted, by member. */
   readonly calls = new Map<NodeId, GatherCall<Answer>>();
   /** The fallbacks that are assigned to this write. A fallback stands in for only one home at a time. */
@@ -234,7 +234,7 @@ class SloppyCall<Answer> {
 
   #fail(write: HomeWrite<Answer>): void {
     this.#close(write);
-    const settled = deferred<Gathered<Answer>>();
+    const settled = Promise.withResolvers<Gathered<Answer>>();
     const answers = {
       yes: new Map<NodeId, Answer>(),
       no: write.no,

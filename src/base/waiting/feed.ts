@@ -1,5 +1,4 @@
 import type { Cancel } from '../core/clock.ts';
-import { deferred, type Deferred } from './timeout.ts';
 import { onAbort } from './signals.ts';
 
 /** Options of a {@link Feed}. */
@@ -50,7 +49,7 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
   #own: Cursor<Value> = {};
   #hasValue = false;
   #state: 'open' | 'ended' | { readonly reason: unknown } = 'open';
-  #nextChange: Deferred | undefined;
+  #nextChange: PromiseWithResolvers<void> | undefined;
 
   constructor(options: FeedOptions<Value>) {
     const { signal } = (this.#options = options);
@@ -126,7 +125,7 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
         }
       }
       // A source that starts in `newest` may have ended the feed there.
-      if (this.#state === 'open') await (this.#nextChange ??= deferred()).promise;
+      if (this.#state === 'open') await (this.#nextChange ??= Promise.withResolvers<void>()).promise;
     }
     if (typeof this.#state === 'object' && !cursor.isDone) throw this.#state.reason;
     return { done: true, value: undefined };

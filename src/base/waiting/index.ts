@@ -11,8 +11,8 @@ export { Feed } from './feed.ts';
 export { Interruptible } from './interruptible.ts';
 export { KeyedMutex } from './keyed-mutex.ts';
 export { optionalSleep, timerBackup } from './lost-timers.ts';
-export { deferred, unlessAborted, waitAtMost, watchTimeout, withTimeout } from './timeout.ts';
-export type { Deferred, WaitLimit } from './timeout.ts';
+export { unlessAborted, waitAtMost, watchTimeout, withTimeout } from './timeout.ts';
+export type { WaitLimit } from './timeout.ts';
 export { sleep, sleepInBackground, WakeablePause } from './sleep.ts';
 export { markAsBackground, holdProcess, holdRequest, isBackgroundSignal, holdProcessUntil } from './process-hold.ts';
 export {

@@ -1,5 +1,5 @@
 import { OverloadedError } from '../core/errors.ts';
-import { deferred, unlessAborted, withTimeout, type TimeoutOptions } from './timeout.ts';
+import { unlessAborted, withTimeout, type TimeoutOptions } from './timeout.ts';
 
 /**
  * A FIFO mutex per key: work for the same key runs serially, in call order. The lock is held until the work settles.
@@ -50,7 +50,7 @@ export class KeyedMutex<Key> {
     if (queue === undefined) this.#queues.set(key, new Set());
     else {
       if (queue.size >= this.#maxWaiting) throw new OverloadedError(`the queue of ${this.#label}`, this.#maxWaiting);
-      const { promise, resolve } = deferred();
+      const { promise, resolve } = Promise.withResolvers<void>();
       queue.add(resolve);
       await wait(promise).catch((error: unknown) => {
         if (!queue.delete(resolve)) this.#release(key); // the lock was granted just as the wait failed, so pass it on

@@ -8,7 +8,7 @@ import type { Cancel, Clock } from '../core/clock.ts';
 import { QuorateError, TimeoutError } from '../core/errors.ts';
 import { checkNumber } from '../core/options.ts';
 import type { Report, WarnOnce } from '../core/report.ts';
-import { deferred, waitAtMost } from './timeout.ts';
+import { waitAtMost } from './timeout.ts';
 import { sleepInBackground } from './sleep.ts';
 import { trackLastError, onAbort, withAnySignal, type LastError } from './signals.ts';
 import { observeOrigin, runObserved } from './simulated.ts';
@@ -300,7 +300,7 @@ export class Runner {
 
   #beginTurn(): EventLoopTurn {
     const { clock } = this.#options;
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     soon(clock, () => {
       this.#turn = undefined;
       resolve();

@@ -28,21 +28,6 @@ export interface TimeoutOptions extends WaitLimit {
   readonly awaitsAction?: boolean;
 }
 
-/** A promise, and the functions that settle it: `Promise.withResolvers`, which Node.js 20 lacks. */
-export interface Deferred<Value = void> {
-  readonly promise: Promise<Value>;
-  readonly resolve: (value: Value | PromiseLike<Value>) => void;
-  readonly reject: (reason: unknown) => void;
-}
-
-/** Creates a {@link Deferred}. */
-export function deferred<Value = void>(): Deferred<Value> {
-  let resolve!: Deferred<Value>['resolve'];
-  let reject!: Deferred<Value>['reject'];
-  const promise = new Promise<Value>((...resolvers) => ([resolve, reject] = resolvers));
-  return { promise, resolve, reject };
-}
-
 /**
  * The callback form of a limited wait: starts the timeout, watches the signal, and keeps the process alive. All three
  * stop when either callback fires, or when the returned function is called.
@@ -74,7 +59,7 @@ export async function withTimeout<Result>(
   action: (signal: AbortSignal) => Result | PromiseLike<Result>,
 ): Promise<Result> {
   const { what, timeoutMs = Infinity, outcome = 'unknown', awaitsAction = false } = limit;
-  const { promise, resolve, reject } = deferred<Result>();
+  const { promise, resolve, reject } = Promise.withResolvers<Result>();
   const controller = new AbortController();
   const lastErrorHolder = trackLastError(controller.signal, limit.signal);
   const giveUp = (reason: unknown): void => {

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/core/clock.ts';
 import { sharedWeakSet } from '../../base/core/copies.ts';
 import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.ts';
 import { asInterruption } from '../../base/core/interruption.ts';
-import { deferred, watchTimeout } from '../../base/waiting/index.ts';
+import { watchTimeout } from '../../base/waiting/index.ts';
 
 /** Options of {@link EngineCalls}. */
 export interface EngineCallsOptions {
@@ -62,7 +62,7 @@ export class EngineCalls {
     if (isFull) throw new OverloadedError(`the number of open calls to ${engine}`, MAX_IN_FLIGHT);
     const call = new AbortController();
     if (isMaintenance(callerSignal)) markAsMaintenance(call.signal);
-    const { promise, resolve, reject } = deferred<Result>();
+    const { promise, resolve, reject } = Promise.withResolvers<Result>();
     const giveUp = (reason: unknown): void => {
       reject(reason);
       call.abort(reason);

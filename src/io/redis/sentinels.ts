@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis';
 import type { Clock } from '../../base/core/clock.ts';
 import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import type { Report } from '../../base/core/report.ts';
-import { deferred, waitAtMost } from '../../base/waiting/index.ts';
+import { waitAtMost } from '../../base/waiting/index.ts';
 import { hostOf, type RedisAddress } from './address.ts';
 import { withScopedSignal, Subscription, type Dial } from './connection.ts';
 import { allFailedError, redisError } from './errors.ts';
@@ -63,7 +63,7 @@ export class Sentinels {
     return withScopedSignal(signal, async (scopedSignal) => {
       const votes: string[] = [];
       const votesOf = (primary: string): number => votes.filter((each) => each === primary).length;
-      const decided = deferred();
+      const decided = Promise.withResolvers<void>();
       const answers = address.hosts.map(async (host) => {
         const primary = await this.#queryPrimary(host, scopedSignal);
         votes.push(primary);

@@ -1,7 +1,7 @@
 import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.ts';
 import type { Clock } from '../../base/core/clock.ts';
 import { TimeoutError } from '../../base/core/errors.ts';
-import { checkSignal, Deadlines, deferred, holdProcess, onAbort, type Deferred } from '../../base/waiting/index.ts';
+import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.ts';
 import type { CallOptions } from './call-options.ts';
 
 /** A pending call, with the functions that settle its promise. @group Inner */
@@ -21,7 +21,7 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
   readonly #timeoutMs: number;
   readonly #deadlines: Deadlines<Key>;
   /** Resolves when no call is left. */
-  #drained: Deferred | null = null;
+  #drained: PromiseWithResolvers<void> | null = null;
 
   /** @param label - the name of the calls in timeout errors */
   constructor(clock: Clock, label: string, timeoutMs: number) {
@@ -84,7 +84,7 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
 
   /** Resolves when no call is pending: each was answered or given up. */
   async drained(): Promise<void> {
-    if (this.#calls.size > 0) await (this.#drained ??= deferred()).promise;
+    if (this.#calls.size > 0) await (this.#drained ??= Promise.withResolvers<void>()).promise;
   }
 
   #resolveIfDrained(): void {

@@ -1,6 +1,5 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { asInterruption } from '../../base/core/interruption.ts';
-import { deferred } from '../../base/waiting/index.ts';
 import type { SqlConnection, SqlDialect } from './database.ts';
 import { classifySqlError, fullReasonOf, hasCode, isPermanent, isRefusedLogin } from './errors.ts';
 import { isUnconfirmedNotice, unconfirmedError } from './postgres-errors.ts';
@@ -140,7 +139,7 @@ export class LeasedConnection {
     let statement: PendingStatement | undefined;
     try {
       if (!this.isWatched) return await send();
-      const { promise, resolve, reject } = deferred<Result>();
+      const { promise, resolve, reject } = Promise.withResolvers<Result>();
       this.#pending.add((statement = { text, reject }));
       Promise.resolve(send()).then(resolve, reject);
       return await promise;

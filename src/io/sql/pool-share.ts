@@ -8,7 +8,6 @@ import { sharedWeakMap } from '../../base/core/copies.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
 import {
   backOffMs,
-  deferred,
   sleepInBackground,
   unlessAborted,
   waitAtMost,
@@ -136,7 +135,7 @@ class PoolShare {
       this.#slots.free(tag);
       throw error;
     });
-    const { promise: released, resolve } = deferred<true>();
+    const { promise: released, resolve } = Promise.withResolvers<true>();
     const onRelease = (): void => resolve(true);
     const lease = new LeasedConnection(connection, { dialect: this.#database.dialect, tag, onRelease });
     const slotFreed: Promise<unknown> = this.#freeSlotWhenDone({ lease, tag, released }, signal).then(() =>

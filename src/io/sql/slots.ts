@@ -1,6 +1,6 @@
 import type { Cancel } from '../../base/core/clock.ts';
 import { systemRandomId } from '../../base/core/system.ts';
-import { deferred, onAbort } from '../../base/waiting/index.ts';
+import { onAbort } from '../../base/waiting/index.ts';
 
 /**
  * A semaphore that limits how many connections are in use. Calls that renew a session go first, so that load cannot
@@ -31,7 +31,7 @@ export class Slots {
   acquire(signal: AbortSignal | undefined, isRenewal: boolean): Promise<string> {
     signal?.throwIfAborted();
     const queue = isRenewal ? this.#waitingRenewals : this.#waitingCalls;
-    const { promise, resolve, reject } = deferred<string>();
+    const { promise, resolve, reject } = Promise.withResolvers<string>();
     const admit = (): void => {
       unwatch?.();
       this.#used++;

@@ -3,7 +3,7 @@
  * database, a turn also stays clear of the statements that other code runs directly on the handle.
  */
 import { createWarnOnce, type LogOptions } from '../../base/core/report.ts';
-import { after, deferred, sleep, soon } from '../../base/waiting/index.ts';
+import { after, sleep, soon } from '../../base/waiting/index.ts';
 import type { Database, SqlConnection } from './database.ts';
 import { classifySqlError } from './errors.ts';
 import type { Connect } from './pools.ts';
@@ -28,7 +28,7 @@ export type HandleSource = () => Omit<SqlConnection, 'release'>;
 export function queueTurns(source: HandleSource, databaseOf: () => Database): Connect {
   let queueTail = Promise.resolve();
   return async () => {
-    const [previous, released, { clock, warnOnce }] = [queueTail, deferred(), databaseOf()];
+    const [previous, released, { clock, warnOnce }] = [queueTail, Promise.withResolvers<void>(), databaseOf()];
     queueTail = released.promise;
     await previous;
     const cancel = after(clock, BLOCKED_MS, () => {

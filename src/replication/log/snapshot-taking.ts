@@ -5,7 +5,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import type { Journal, JournalRecord } from '../../base/core/journal.ts';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.ts';
-import { deferred, type Deferred } from '../../base/waiting/index.ts';
 import { checkpoint, checkpointChunks, pendingCheckpoint } from '../../io/driver/checkpoint.ts';
 import { firstToKeep } from './compaction.ts';
 import { LocalSnapshot } from './local-snapshot.ts';
@@ -113,7 +112,7 @@ export class SnapshotTaking {
   readonly #options: SnapshotTakingOptions;
   readonly #warnOnce: WarnOnce;
   /** The result of the snapshot in progress, from its request until it is durable. */
-  #pending: Deferred<number> | null = null;
+  #pending: PromiseWithResolvers<number> | null = null;
   /** The result of a snapshot that callers have asked for, while it waits for an outpaced member. */
   #postponed: Promise<number> | null = null;
   /** The data of the snapshot in progress, once the state machine's `snapshot` was called. */
@@ -249,8 +248,8 @@ export class SnapshotTaking {
     return Math.max(this.#durableIndex, this.#options.snapshotIndex());
   }
 
-  #schedule(): Deferred<number> {
-    const pending = deferred<number>();
+  #schedule(): PromiseWithResolvers<number> {
+    const pending = Promise.withResolvers<number>();
     pending.promise.catch(() => {}); // an automatic snapshot has no caller
     this.#pending = pending;
     this.#run(() => (this.#pending === pending && !this.#isInstalling ? this.#begin() : undefined));

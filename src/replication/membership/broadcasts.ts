@@ -8,7 +8,7 @@ import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError, OverloadedError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
-import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.ts';
+import { checkSignal, waitAtMost } from '../../base/waiting/index.ts';
 import type { MembershipCommand } from './commands.ts';
 import { MAX_EVENTS } from './dissemination.ts';
 import type { MembershipMachine } from './machine.ts';
@@ -126,7 +126,7 @@ export class Broadcasts {
     this.broadcast(name, value, checkNumber('relays', relays, { min: 0, max: MAX_RELAYS }));
     const others = Array.from(this.#machine.members()).filter(isLive);
     const missing = new Set([this.#machine.self, ...others].map((member) => member.name));
-    const answered = deferred();
+    const answered = Promise.withResolvers<void>();
     const pending: PendingQuery = { answers: new Map(), missing, isAbandoned: false, done: answered.resolve };
     this.#unsentQueries.push(pending);
     try {

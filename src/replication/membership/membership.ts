@@ -12,7 +12,7 @@ import { checkClock, systemSeed } from '../../base/core/system.ts';
 import type { Channel, Transport } from '../../base/core/transport.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
 import type { WithGpidOrText } from '../../base/id/gpid.ts';
-import { checkSignal, deferred, soon, waitAtMost, holdProcessUntil, type Deferred } from '../../base/waiting/index.ts';
+import { checkSignal, soon, waitAtMost, holdProcessUntil } from '../../base/waiting/index.ts';
 import { Driver } from '../../io/driver/driver.ts';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.ts';
 import { dialRecord, MemberAddresses } from '../../io/driver/member-addresses.ts';
@@ -141,8 +141,8 @@ export class Membership extends Emitter<MembershipEvents> {
   readonly #stopListening: () => void;
   /** Members whose address change has not been passed to the transport yet. */
   #pendingAddresses: Member[] = [];
-  readonly #joinWaiters = new Set<Deferred<true>>();
-  #leaving: Deferred | null = null;
+  readonly #joinWaiters = new Set<PromiseWithResolvers<true>>();
+  #leaving: PromiseWithResolvers<void> | null = null;
   readonly #report: Report;
   readonly #warnOnce: WarnOnce;
   readonly #hasOnError: boolean;
@@ -340,7 +340,7 @@ export class Membership extends Emitter<MembershipEvents> {
     if (this.#isClosed) return;
     void this.#announce({ type: 'leave' });
     this.#hasLeft = true;
-    await holdProcessUntil(this.#clock, (this.#leaving ??= deferred()).promise);
+    await holdProcessUntil(this.#clock, (this.#leaving ??= Promise.withResolvers<void>()).promise);
   }
 
   /**
@@ -358,7 +358,7 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /** Waits until a seed answers. */
   async #waitForSeed(names: readonly NodeId[], timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const answer = deferred<true>();
+    const answer = Promise.withResolvers<true>();
     this.#joinWaiters.add(answer);
     try {
       if (await waitAtMost({ clock: this.#clock, timeoutMs, signal }, answer.promise)) return;

@@ -9,7 +9,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { checkClock } from '../../base/core/system.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
 import { afterEffects } from '../../base/core/outcome.ts';
-import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.ts';
+import { checkSignal, waitAtMost } from '../../base/waiting/index.ts';
 import {
   comparePositions,
   droppedShardsOf,
@@ -244,7 +244,7 @@ export class SessionReplica {
     if (this.#laggingShard(token) === null) return;
     if (this.#waiting.size >= maxWaiting)
       throw new OverloadedError('the queue of calls waiting for this replica', maxWaiting);
-    const reached = deferred<true>();
+    const reached = Promise.withResolvers<true>();
     const check = (): void => {
       try {
         if (this.#closed) throw new ClosedError('the replica');

@@ -4,7 +4,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { OverloadedError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { deferred, unlessAborted, type Deferred } from '../../base/waiting/index.ts';
+import { unlessAborted } from '../../base/waiting/index.ts';
 import type { ReplicatedLog } from '../log/replicated-log.ts';
 
 /** Members whose transport announces this feature answer a {@link LeaderPoll}. */
@@ -41,7 +41,7 @@ export class LeaderNotifier {
   readonly #maxWaiting: number;
   #waiting = 0;
   /** Resolves with `true` when the leader changes, and with `false` when the polls time out. */
-  #leaderChange: Deferred<boolean> | null = null;
+  #leaderChange: PromiseWithResolvers<boolean> | null = null;
   #cancelTimer: Cancel = () => {};
   #pendingRead: Promise<void> | null = null;
 
@@ -76,7 +76,7 @@ export class LeaderNotifier {
     if (this.#leaderChange === null) this.#cancelTimer = this.#clock.after(LEADER_POLL_MS, () => this.#release(false));
     this.#waiting++;
     try {
-      return await unlessAborted((this.#leaderChange ??= deferred<boolean>()).promise, signal);
+      return await unlessAborted((this.#leaderChange ??= Promise.withResolvers<boolean>()).promise, signal);
     } finally {
       if (--this.#waiting === 0) this.#release(false);
     }

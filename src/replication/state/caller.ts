@@ -9,12 +9,10 @@ import type { ReportOptions } from '../../base/core/report.ts';
 import {
   checkSignal,
   Deadlines,
-  deferred,
   backOffUntilWoken,
   unlessAborted,
   waitAtMost,
   writeObserved,
-  type Deferred,
 } from '../../base/waiting/index.ts';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
 import { openCall, type OpenCall } from '../../io/requests/open-calls.ts';
@@ -105,7 +103,7 @@ export class Caller {
   /** How many commands are in flight. */
   #commandsInFlight = 0;
   /** Created by `drain`, and resolved when no command is in flight. */
-  #idle: Deferred | undefined;
+  #idle: PromiseWithResolvers<void> | undefined;
 
   constructor(options: CallerOptions) {
     this.#options = options;
@@ -192,7 +190,7 @@ export class Caller {
   /** Waits until no command is in flight, for at most `timeoutMs`. */
   async drain(timeoutMs: number): Promise<void> {
     if (this.#commandsInFlight === 0) return;
-    await waitAtMost({ clock: this.#options.clock, timeoutMs }, (this.#idle ??= deferred()).promise);
+    await waitAtMost({ clock: this.#options.clock, timeoutMs }, (this.#idle ??= Promise.withResolvers<void>()).promise);
   }
 
   /** Opens the session, then proposes the command. */

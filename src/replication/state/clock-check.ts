@@ -5,7 +5,7 @@
 import { JUMP_MS } from '../../base/clock/steady.ts';
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { deferred, waitAtMost } from '../../base/waiting/index.ts';
+import { waitAtMost } from '../../base/waiting/index.ts';
 import type { MemberProblem } from '../log/problems.ts';
 import { every } from './every.ts';
 import type { StateClock } from './state-clock.ts';
@@ -93,7 +93,7 @@ export class ClockCheck {
     const { clock, reachQuorum } = this.#options;
     const offsets = new Map<NodeId, number>();
     for (let round = 0; round < MAX_ROUNDS; round++) {
-      const confirmed = deferred();
+      const confirmed = Promise.withResolvers<void>();
       void this.#compare(offsets, confirmed.resolve).then(confirmed.resolve);
       await waitAtMost({ clock, timeoutMs: ROUND_TIMEOUT_MS, letsProcessExit: true }, confirmed.promise);
       if (this.#hasComparedClocks) return;

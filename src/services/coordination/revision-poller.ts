@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/core/clock.ts';
-import { deferred, onAbort, sleepInBackground } from '../../base/waiting/index.ts';
+import { onAbort, sleepInBackground } from '../../base/waiting/index.ts';
 import { outsideTrace } from '../../io/requests/traced.ts';
 
 /** Options of {@link RevisionPoller}. */
@@ -90,7 +90,7 @@ export class RevisionPoller {
       revision > since && (isExactKey ? key === prefix : key.startsWith(prefix));
     if (this.#hints.some(matches)) await this.#dropFalseHints();
     if (this.#hints.some(matches) || signal.aborted) return;
-    const { promise: woken, resolve, reject } = deferred();
+    const { promise: woken, resolve, reject } = Promise.withResolvers<void>();
     const waiter = { matches, revision: since, unchangedUntil: since, resolve, reject };
     if (since >= this.#forgotten) for (const step of this.#steps) advance(waiter, step);
     const unwatch = onAbort(signal, waiter.resolve);

@@ -1,6 +1,6 @@
 import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.ts';
 import { TimeoutError } from '../../base/core/errors.ts';
-import { Batch, checkSignal, deferred, waitAtMost } from '../../base/waiting/index.ts';
+import { Batch, checkSignal, waitAtMost } from '../../base/waiting/index.ts';
 import { SendBuffer } from '../engine-client/send-buffer.ts';
 import { deliver, fail, keysOf, type AddResults, type AddRequest } from './delivery.ts';
 import type { NewJob } from './engine.ts';
@@ -68,8 +68,8 @@ export class Adder {
       jobs,
       ifWaiting,
       weight: jobs.reduce((sum, job) => sum + weightOfJob(job), 0),
-      ready: deferred(),
-      result: deferred(),
+      ready: Promise.withResolvers<void>(),
+      result: Promise.withResolvers(),
       isSent: false,
       mayHaveHappened: false,
       hasFailed: false,

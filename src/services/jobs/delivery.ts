@@ -1,7 +1,6 @@
 /** Sends batched `add` requests to the job engine, and hands each caller its own result or error. */
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
-import type { Deferred } from '../../base/waiting/index.ts';
 import { shareRequest } from '../engine-client/send-buffer.ts';
 import type { NewJob, UpsertedJob } from './engine.ts';
 import type { JobsLink } from './link.ts';
@@ -19,8 +18,8 @@ export interface AddRequest {
   /** How much of a batch's capacity the jobs use. */
   readonly weight: number;
   /** Resolves when the jobs have passed validation, or the caller has stopped waiting. */
-  readonly ready: Deferred;
-  readonly result: Deferred<AddResults>;
+  readonly ready: PromiseWithResolvers<void>;
+  readonly result: PromiseWithResolvers<AddResults>;
   isSent: boolean;
   /** Whether an earlier attempt ended with an unknown outcome, and so may have added the jobs. */
   mayHaveHappened: boolean;

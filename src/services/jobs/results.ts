@@ -3,14 +3,12 @@ import { isTemporary } from '../../base/core/error-meaning.ts';
 import { OverloadedError, QuorateError } from '../../base/core/errors.ts';
 import {
   backOffMs,
-  deferred,
   recordLastError,
   WakeablePause,
   withAnySignal,
   withTimeout,
   onAbort,
   sleepInBackground,
-  type Deferred,
 } from '../../base/waiting/index.ts';
 import { outsideTrace } from '../../io/requests/traced.ts';
 import { MAX_BATCH, type JobState, type StoredJob } from './engine.ts';
@@ -50,7 +48,7 @@ export function getResultPoller(link: JobsLink, queue: string): ResultPoller {
 class ResultPoller {
   readonly #link: JobsLink;
   readonly #queue: string;
-  readonly #waiters = new Map<Waiter, Deferred<StoredJob | null>>();
+  readonly #waiters = new Map<Waiter, PromiseWithResolvers<StoredJob | null>>();
   readonly #wakeUp: WakeablePause;
 
   constructor(link: JobsLink, queue: string) {
@@ -93,7 +91,7 @@ class ResultPoller {
   }
 
   #addWaiter(id: string, signal: AbortSignal): Promise<StoredJob | null> {
-    const [waiter, answer] = [{ id, signal }, deferred<StoredJob | null>()];
+    const [waiter, answer] = [{ id, signal }, Promise.withResolvers<StoredJob | null>()];
     this.#waiters.set(waiter, answer);
     onAbort(signal, () => this.#waiters.delete(waiter));
     if (activePollers.get(this.#link)?.get(this.#queue) === this) this.#wakeUp.wake();
@@ -146,7 +144,7 @@ class ResultPoller {
     else this.#take(waiter)?.reject(error);
   }
 
-  #take(waiter: Waiter): Deferred<StoredJob | null> | undefined {
+  #take(waiter: Waiter): PromiseWithResolvers<StoredJob | null> | undefined {
     const answer = this.#waiters.get(waiter);
     this.#waiters.delete(waiter);
     return answer;

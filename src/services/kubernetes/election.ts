@@ -1,7 +1,7 @@
 import { ClosedError, QuorateError } from '../../base/core/errors.ts';
 import { checkFunction } from '../../base/core/options.ts';
 import type { Report } from '../../base/core/report.ts';
-import { after, deferred, sleep, holdProcessUntil, withAnySignal, withTimeout } from '../../base/waiting/index.ts';
+import { after, sleep, holdProcessUntil, withAnySignal, withTimeout } from '../../base/waiting/index.ts';
 import { throttleReports } from '../../io/client/errors.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
@@ -171,7 +171,7 @@ export class LeaseElection implements AsyncDisposable {
       if (!stop.aborted) throw error;
       return this.#contender.settled();
     }
-    const stopped = deferred();
+    const stopped = Promise.withResolvers<void>();
     this.#stopped = stopped.promise;
     await this.#terms.lead(grant, stop, async () => {
       const unwatch = this.#reportOverrun(grant);

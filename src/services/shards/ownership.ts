@@ -3,7 +3,7 @@ import { ClosedError, isQuorateError, TimeoutError } from '../../base/core/error
 import { asInterruption, isCausedByAbort } from '../../base/core/interruption.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import type { Report } from '../../base/core/report.ts';
-import { deferred, onAbort, unlessAborted, waitAtMost, WakeablePause } from '../../base/waiting/index.ts';
+import { onAbort, unlessAborted, waitAtMost, WakeablePause } from '../../base/waiting/index.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import type { Session } from '../coordination/session.ts';
 import type { Guard } from '../coordination/store.ts';
@@ -57,7 +57,7 @@ export class ShardOwnership {
   /** Keeps a `run` that always fails from spinning. */
   readonly #backoff: WakeablePause;
   /** Resolves when the shard is being released, and no work is left. */
-  readonly #drained = deferred<true>();
+  readonly #drained = Promise.withResolvers<true>();
   #activeWork = 0;
 
   constructor(guard: Guard & { readonly shard: number }, session: Session, options: OwnershipOptions) {
@@ -136,7 +136,7 @@ export class ShardOwnership {
   async #runUntilReleased(options: OwnershipOptions): Promise<void> {
     const { drainMs, clock, report } = options;
     const { shard, releasing } = this.owned;
-    const released = deferred();
+    const released = Promise.withResolvers<void>();
     onAbort(releasing, released.resolve);
     void this.#track(() => Promise.all([this.#run(options), released.promise]));
     await released.promise;

@@ -6,7 +6,7 @@ import { sharedWeakSet } from '../../base/core/copies.ts';
 import { isTemporary, meaningOf } from '../../base/core/error-meaning.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { deferred, unlessAborted, withTimeout, type Deferred } from '../../base/waiting/index.ts';
+import { unlessAborted, withTimeout } from '../../base/waiting/index.ts';
 import { UnconfirmedError } from '../../io/client/errors.ts';
 import type { DriverQuery } from '../../io/sql/query.ts';
 import type { WithPayloadLimit } from '../../replication/state/client.ts';
@@ -55,7 +55,7 @@ export interface AppendRequest {
 interface PendingAppend extends AppendRequest, QueuedAppend {
   readonly bytes: number;
   readonly queuedAt: number;
-  readonly result: Deferred<AppendResult>;
+  readonly result: PromiseWithResolvers<AppendResult>;
   /** The promise that the caller awaits: `result`, raced against the caller's signal. */
   readonly callerPromise: Promise<AppendResult>;
   /** Whether the call was sent before, in which case some of its records may already be written. */
@@ -116,7 +116,7 @@ export class Appender {
     const bytes = checkSize(request);
     if (this.log.link.closed.aborted) throw new ClosedError('Streams');
     this.#buffer.checkCapacity();
-    const result = deferred<AppendResult>();
+    const result = Promise.withResolvers<AppendResult>();
     checked?.catch(result.reject);
     const callerPromise = unlessAborted(result.promise, signal);
     this.#pendingAppends.add(result.promise);

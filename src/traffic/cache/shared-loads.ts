@@ -3,7 +3,7 @@ import { evictOldest } from '../../base/collections/evict.ts';
 import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.ts';
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { describeValue, OverloadedError, TimeoutError } from '../../base/core/errors.ts';
-import { Deadlines, deferred, timerBackup, watchTimeout, holdRequest } from '../../base/waiting/index.ts';
+import { Deadlines, timerBackup, watchTimeout, holdRequest } from '../../base/waiting/index.ts';
 import type { EvictionQueue } from './eviction-queue.ts';
 import type { LoadContext, Loader } from './options.ts';
 
@@ -12,7 +12,7 @@ export class Load<Key, Value> implements LoadContext {
   readonly key: Key;
   readonly previous: Value | undefined;
   readonly startedAt: number;
-  readonly result = deferred<Value | undefined>();
+  readonly result = Promise.withResolvers<Value | undefined>();
   /**
    * On Cloudflare Workers, the HTTP request that started the load is kept alive until this is called, because other
    * requests may be waiting for the load.

@@ -10,7 +10,7 @@ import { reasonOf } from '../../base/core/reason.ts';
 import { createWarnOnce, type WarnOnce } from '../../base/core/report.ts';
 import { checkClock, systemRandom, isWorkerd } from '../../base/core/system.ts';
 import { RendezvousHash } from '../../base/hashing/rendezvous.ts';
-import { deferred, onAbort, waitAtMost } from '../../base/waiting/index.ts';
+import { onAbort, waitAtMost } from '../../base/waiting/index.ts';
 import type { Balancer, Lease } from '../balancer/balancer.ts';
 import { ConsistentHashing } from '../balancer/consistent-hashing.ts';
 import { applyingTo } from '../balancer/endpoints/follow-endpoints.ts';
@@ -197,7 +197,7 @@ export class ServerPool<Context = HttpRequest> {
    * process alive until then, since nothing else may be open.
    */
   async #follow(source: AsyncIterable<Iterable<HttpServer>>, allowEmpty: boolean): Promise<void> {
-    const firstList = deferred();
+    const firstList = Promise.withResolvers<void>();
     const read = (list: Iterable<HttpServer>, skipped: unknown[] | undefined): Endpoint[] => {
       const parsed = parseServers(list, this.#parseName, skipped && ((error) => skipped.push(error)));
       return parsed.length === 0 ? [] : this.#prepare(parsed).map(([node, weight]) => ({ node, weight }));

@@ -4,7 +4,7 @@
  */
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError, TimeoutError } from '../../base/core/errors.ts';
-import { deferred, onDeadline, holdProcessUntil, type Deferred } from '../../base/waiting/index.ts';
+import { onDeadline, holdProcessUntil } from '../../base/waiting/index.ts';
 import type { Balancer, Lease, RequestResult } from '../balancer/balancer.ts';
 import { ABORTED } from '../balancer/layers/attempts.ts';
 import { DRAINED, setReasons } from '../balancer/reasons.ts';
@@ -50,7 +50,7 @@ export class PooledServer {
   failures = 0;
   lastError: unknown = null;
   /** Resolves when the last open request ends. Set only while `whenIdle` is waiting. */
-  idle: Deferred | undefined;
+  idle: PromiseWithResolvers<void> | undefined;
   /** The pending drain timeouts, each with its cause. */
   readonly #drainTimers = new Map<Cancel, DrainCause>();
 
@@ -87,7 +87,7 @@ export class PooledServer {
 
   /** Resolves when the server has no open request. */
   async whenIdle(): Promise<void> {
-    if (this.inFlight > 0) await (this.idle ??= deferred()).promise;
+    if (this.inFlight > 0) await (this.idle ??= Promise.withResolvers<void>()).promise;
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { systemClock } from '../../base/core/system.ts';
-import { deferred, waitAtMost } from '../../base/waiting/index.ts';
+import { waitAtMost } from '../../base/waiting/index.ts';
 
 /** How long a closing member waits for its peers to confirm its changes. */
 const CONFIRM_TIMEOUT_MS = 3000;
@@ -30,7 +30,7 @@ export class PeerWaits {
   /** Asks the peers repeatedly until the condition holds. */
   async until(isDone: () => boolean, askPeers: () => void, signal?: AbortSignal): Promise<void> {
     while (!this.#isEnded && !isDone()) {
-      const done = deferred();
+      const done = Promise.withResolvers<void>();
       const check = (): void => void ((this.#isEnded || isDone()) && done.resolve());
       this.#conditionChecks.add(check);
       askPeers();

@@ -1,6 +1,5 @@
 import { isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.ts';
 import { isErrorOf } from '../../base/core/realms.ts';
-import { deferred, type Deferred } from '../../base/waiting/index.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import { SMALL_BYTES } from './budget.ts';
 import { COMPRESSED, tooLarge, type Envelope, type Framing } from './envelopes.ts';
@@ -26,7 +25,7 @@ export abstract class MessageReader {
   #state: 'open' | 'ended' | { readonly reason: unknown } = 'open';
   /** The first reason given to `fail`. */
   #failure: { readonly reason: unknown } | undefined;
-  #wakeUp: Deferred | undefined;
+  #wakeUp: PromiseWithResolvers<void> | undefined;
   readonly #add = (message: Envelope): void => void this.#queue.push(message);
 
   /** @param encoding - the compression that the headers name */
@@ -75,7 +74,7 @@ export abstract class MessageReader {
         continue;
       }
       this.resume();
-      await (this.#wakeUp ??= deferred()).promise;
+      await (this.#wakeUp ??= Promise.withResolvers<void>()).promise;
     }
     const { flags, bytes } = this.#queue[this.#readIndex++]!;
     if (this.#readIndex === this.#queue.length) this.#queue.length = this.#readIndex = 0;

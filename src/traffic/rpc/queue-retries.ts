@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { hasBrand, isQuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { deferred, KeyedMutex, sleep, waitAtMost } from '../../base/waiting/index.ts';
+import { KeyedMutex, sleep, waitAtMost } from '../../base/waiting/index.ts';
 import type { Attempt } from './attempts.ts';
 
 /** The pause after a retry finds the send queue still full, which gives the queue time to drain. */
@@ -44,7 +44,7 @@ export class QueueRetries {
   #sendInTurn(attempt: Attempt): Promise<unknown> {
     const [clock, { to, call, signal, leftMs }] = [this.#clock, attempt];
     const deadline = clock.now() + leftMs;
-    const { promise, resolve, reject } = deferred<unknown>();
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const limit = { clock, signal, what: 'the send queue', timeoutMs: Math.min(leftMs / 2, MAX_WAIT_MS) };
     const sendAndPause = async (): Promise<void> => {
       resolve(this.#send({ ...attempt, leftMs: Math.max(1, deadline - clock.now()) }));

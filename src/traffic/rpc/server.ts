@@ -16,7 +16,7 @@ import {
 import { isPromise } from '../../base/core/callback-results.ts';
 import { checkClock } from '../../base/core/system.ts';
 import type { Transport } from '../../base/core/transport.ts';
-import { deferred, waitAtMost, type Deferred } from '../../base/waiting/index.ts';
+import { waitAtMost } from '../../base/waiting/index.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import type { RequestContext } from '../../io/requests/serve.ts';
 import { ServedCall, type ArrivedCall, type CallContext, type Deliver, type SignalledCalls } from './call-context.ts';
@@ -153,7 +153,7 @@ export class RpcServer implements AsyncDisposable {
   /** The peers that were sent a shutdown notice and have not called since. Empty while the server is open. */
   readonly #notifiedPeers = new Map<Endpoint, Set<NodeId>>();
   readonly #stopping = new AbortController();
-  #idle: Deferred | null = null;
+  #idle: PromiseWithResolvers<void> | null = null;
   #pruneAt = PRUNE_THRESHOLD;
   #running = 0;
   #state: RpcServerStatus['state'] = 'open';
@@ -413,7 +413,7 @@ export class RpcServer implements AsyncDisposable {
     for (const endpoint of this.#callers.keys()) this.#notifiedPeers.set(endpoint, new Set());
     const firstRound = await Promise.all(this.#notifyPeers()); // calls are still served during this round
     this.#state = 'closed';
-    this.#idle = deferred();
+    this.#idle = Promise.withResolvers<void>();
     this.#stopping.abort(markIncomingError(new ClosedError('the RPC server', { outcome: 'unknown' })));
     for (const call of this.#callsWithSignals) call.onServerClose();
     if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);

@@ -7,7 +7,7 @@ import { ClosedError, InvalidOptionError } from '../../base/core/errors.ts';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import { createWarnOnce, redirectWarnings, type WarnOnce } from '../../base/core/report.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
-import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.ts';
+import { checkSignal, withAnySignal } from '../../base/waiting/index.ts';
 import { JSON_TYPE, preferredCodecs, type CallCodec } from './codecs.ts';
 import {
   checkedItems,
@@ -159,7 +159,7 @@ async function* itemsOf(
   options: CallOptions = {},
 ): AsyncGenerator<unknown, void> {
   const controller = new AbortController();
-  const consumed = deferred();
+  const consumed = Promise.withResolvers<void>();
   const signals = [checkSignal(options.signal), checkSignal(options.within?.signal), controller.signal];
   let ended: Promise<unknown>;
   const opened = new Promise<AsyncIterable<unknown>>((onItems, reject) => {

@@ -1,5 +1,4 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { openApp } from '../../../src/entries/app.ts';
 import { Cache } from '../../../src/entries/cache.ts';
 import { Mutex } from '../../../src/entries/coordination.ts';
@@ -61,7 +60,11 @@ it("a TimeoutError that a task throws keeps the task's stack", async () => {
 });
 
 it("a TimeoutError that is the reason of the caller's signal keeps its stack", async () => {
-  const [error, controller, running] = [new TimeoutError('the request', 1), new AbortController(), deferred()];
+  const [error, controller, running] = [
+    new TimeoutError('the request', 1),
+    new AbortController(),
+    Promise.withResolvers<void>(),
+  ];
   const { stack } = error;
   const scheduler = new RequestScheduler({ maxConcurrent: 1 });
   void scheduler.run(() => running.promise);

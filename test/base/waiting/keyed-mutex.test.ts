@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { deferred, KeyedMutex, sleep } from '../../../src/base/waiting/index.ts';
+import { KeyedMutex, sleep } from '../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 
 it('`KeyedMutex` does not start later calls early when a queued call is aborted', async () => {
@@ -17,7 +17,7 @@ it('`KeyedMutex` runs the next call when a call is aborted just as it acquires t
   const clock = new VirtualClock();
   const turns = new KeyedMutex('calls');
   const caller = new AbortController();
-  const first = deferred();
+  const first = Promise.withResolvers<void>();
   const ends = Promise.allSettled(
     [0, 1, 2].map((at) => turns.run('k', at === 1 ? caller.signal : undefined, () => first.promise)),
   );

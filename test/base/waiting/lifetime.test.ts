@@ -1,13 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Lifetime } from '../../../src/base/waiting/lifetime.ts';
-import { deferred } from '../../../src/base/waiting/timeout.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 
 const settle = () => new VirtualClock().run(1);
 
 describe.each(['close', 'stop'] as const)('`%s`', (method) => {
   it('runs once, makes a second caller wait, and gives its error only to the first caller', async () => {
-    const [lifetime, end, onEnd] = [new Lifetime(), deferred(), vi.fn()];
+    const [lifetime, end, onEnd] = [new Lifetime(), Promise.withResolvers<void>(), vi.fn()];
     const run = vi.fn(() => end.promise);
     const calls = Promise.allSettled([lifetime[method](run), lifetime[method](run).finally(onEnd)]);
     await settle();
@@ -38,7 +37,7 @@ it('`dispose` closes the part at once if no `stop` has begun', async () => {
 });
 
 it('`dispose` waits for a `stop` that has begun, and closes the part even if that fails', async () => {
-  const [lifetime, end, close] = [new Lifetime(), deferred(), vi.fn(async () => {})];
+  const [lifetime, end, close] = [new Lifetime(), Promise.withResolvers<void>(), vi.fn(async () => {})];
   lifetime.stop(() => end.promise).catch(() => {});
   const disposal = lifetime.dispose({ close });
   await settle();

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { Runner } from '../../../src/base/waiting/runner.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
@@ -9,7 +8,7 @@ it('`Runner` reports stuck handlers every minute, and calls `onStuck` for at mos
   const runner = new Runner({ name: 'it', warnOnce() {}, clock, timeoutMs: 100, report: () => void counts.reports++ });
   const terms = { what: 'it', stuckWaitMs: Infinity, onStuck: () => void counts.replaced++ };
   const hang = async (length: number, ms: number) => {
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const runs = Array.from({ length }, () => runner.run(terms, () => promise));
     await clock.run(ms);
     resolve();

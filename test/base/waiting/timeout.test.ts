@@ -1,13 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import {
-  deferred,
-  linkAbort,
-  recordLastError,
-  unlessAborted,
-  waitAtMost,
-  withTimeout,
-} from '../../../src/base/waiting/index.ts';
+import { linkAbort, recordLastError, unlessAborted, waitAtMost, withTimeout } from '../../../src/base/waiting/index.ts';
 import { processHolds } from '../../../src/base/waiting/process-hold.ts';
 import { systemClock } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
@@ -30,7 +23,7 @@ describe('withTimeout', () => {
   });
 
   it('accepts a result that arrived while the event loop was blocked', async () => {
-    const [virtual, answer] = [new VirtualClock(), deferred<string>()];
+    const [virtual, answer] = [new VirtualClock(), Promise.withResolvers<string>()];
     const clock = busyClock(virtual, () => answer.resolve('in time'));
     const ended = withTimeout({ clock, timeoutMs: 100, what: 'the server' }, () => answer.promise);
     virtual.advance(100);
@@ -65,7 +58,7 @@ describe('withTimeout', () => {
   });
 
   it('with `awaitsAction`, waits for an aborted action to clean up, and returns its result', async () => {
-    const [holds, controller, cleaned] = [processHolds(), new AbortController(), deferred<string>()];
+    const [holds, controller, cleaned] = [processHolds(), new AbortController(), Promise.withResolvers<string>()];
     const limit = { clock: systemClock, what: 'it', signal: controller.signal, awaitsAction: true };
     const ended = withTimeout(limit, () => cleaned.promise);
     controller.abort(reason);
@@ -142,7 +135,7 @@ describe.each([
   });
 
   it('rejects if the signal is already aborted, and handles a later rejection of the promise', async () => {
-    const [signal, late] = [AbortSignal.abort(reason), deferred()];
+    const [signal, late] = [AbortSignal.abort(reason), Promise.withResolvers<void>()];
     await expect(wait(late.promise, signal)).rejects.toBe(reason);
     late.reject(new Error('unhandled'));
     expect(getEventListeners(signal, 'abort')).toEqual([]);

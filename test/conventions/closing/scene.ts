@@ -1,5 +1,5 @@
 import Sqlite from 'libsql';
-import { deferred, unlessAborted } from '../../../src/base/waiting/index.ts';
+import { unlessAborted } from '../../../src/base/waiting/index.ts';
 import { createStore, type CoordinationStore } from '../../../src/entries/coordination.ts';
 import { ClosedError, pause, type Cancel, type Journal, type Transport } from '../../../src/entries/core.ts';
 import { Jobs } from '../../../src/entries/jobs.ts';
@@ -165,7 +165,7 @@ export class Scene {
     this.peer({ close: () => handle.close() });
     const connect = async () => {
       if (isEnded) throw new Error('the pool has ended');
-      const [before, released] = [free, deferred()];
+      const [before, released] = [free, Promise.withResolvers<void>()];
       free = released.promise;
       await before;
       const send: typeof query = (...args) => this.#reach(async () => query(...args));

@@ -3,7 +3,6 @@ import type { Journal } from 'quorate/core';
 import { openSession, type Proposer } from 'quorate/host/sessions';
 import { MergeState } from 'quorate/merge';
 import { VirtualClock } from 'quorate/testing';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { checkpoint, pendingCheckpoint } from '../../../src/io/driver/checkpoint.ts';
 import { recordChunks } from '../../../src/io/driver/record-checkpoints.ts';
 import { OpenCalls } from '../../../src/io/requests/open-calls.ts';
@@ -29,7 +28,7 @@ export default {
     },
 
     async "a group's checkpoint stays pending when its previous checkpoint ends"() {
-      const writes = [deferred(), deferred()];
+      const writes = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
       const write = vi.fn().mockReturnValueOnce(writes[0]!.promise).mockReturnValueOnce(writes[1]!.promise);
       const journal = { checkpoint: write } as object as Journal;
       const store = () => checkpoint(journal, 'g', recordChunks([]), { keepFrom: 0, carry: [] });
@@ -43,7 +42,7 @@ export default {
 
   'host/sessions': {
     async 'an aborted attempt to reopen a session does not fail the next attempt'() {
-      const [clock, log, reachable] = [new VirtualClock(0, 1.7e12), new Log('long ago'), deferred()];
+      const [clock, log, reachable] = [new VirtualClock(0, 1.7e12), new Log('long ago'), Promise.withResolvers<void>()];
       const propose = vi.fn<Proposer['propose']>((command) => log.appendOne(command));
       const session = await openSession({ propose }, { clock, keepAlive: false });
       await log.append(log.close(session.number));

@@ -3,7 +3,7 @@ import { createStore } from 'quorate/coordination';
 import { VirtualClock } from 'quorate/testing';
 import { saga, type Step } from 'quorate/transaction';
 import { toRabbitMq } from 'quorate/transaction/rabbitmq';
-import { deferred, sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/base/waiting/index.ts';
 import { Link } from '../../../src/services/engine-client/link.ts';
 import { Topics } from '../../../src/services/stream/kafka/topics.ts';
 import { Sweeper } from '../../../src/services/stream/sweeper.ts';
@@ -20,7 +20,7 @@ import type { Rows } from '../parts.ts';
 export default {
   coordination: {
     async 'a polling watch reports a key that was deleted and recreated with the same value'() {
-      const [owners, change] = [new Owners(), deferred()];
+      const [owners, change] = [new Owners(), Promise.withResolvers<void>()];
       const { subscribe, ...client } = owners.client();
       const store = createStore({ ...client, changed: vi.fn(never).mockReturnValueOnce(change.promise as never) });
       for (const key of 'ab') await store.put(key, 'same');

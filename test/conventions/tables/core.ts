@@ -1,4 +1,3 @@
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { drained } from '../../../src/entries/core.ts';
 import { createTransport } from '../../../src/entries/transport/custom.ts';
 import type { Tables } from '../table.ts';
@@ -21,7 +20,7 @@ export default {
         waits: {
           call: {
             prepare({ keep }) {
-              const sent = deferred();
+              const sent = Promise.withResolvers<void>();
               const channel = keep(createTransport({ id: 'a', send: () => sent.promise })).channel('c');
               channel.send('b', 1);
               return { call: (options) => drained(channel, 'b', options), answer: () => sent.resolve() };

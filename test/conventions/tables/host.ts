@@ -1,4 +1,3 @@
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { openRequests, type RequestsOptions } from '../../../src/entries/host.ts';
 import { LeaderRoute, openSession, withSessions, type Proposer } from '../../../src/entries/host/sessions.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
@@ -8,7 +7,7 @@ import type { RowFixture, Tables } from '../table.ts';
 
 /** A client and a server `a`. The server answers `members` requests at once, and all others only after `answer()`. */
 function connectPair({ keep, clock }: RowFixture, server: RequestsOptions = {}) {
-  const [network, answer] = [new MemoryNetwork(), deferred()];
+  const [network, answer] = [new MemoryNetwork(), Promise.withResolvers<void>()];
   const handler = (body: unknown): unknown => (body === 'members' ? {} : answer.promise);
   keep(openRequests(network.transport('a').channel('c'), { handler, ...server }));
   const transport = network.transport('client');

@@ -1,5 +1,5 @@
 import * as a from '../../../src/entries/quorum/analysis.ts';
-import { deferred, sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/base/waiting/index.ts';
 import { gather, Hints, majority, readRepair, sloppyQuorum, type QuorumOptions } from '../../../src/entries/quorum.ts';
 import type { Row, Tables } from '../table.ts';
 
@@ -12,7 +12,7 @@ const quorumCallRow = (call: (request: () => Promise<void>, options: QuorumOptio
     call: {
       timesOut: 'quorum-not-reached',
       prepare({ clock }) {
-        const { promise, resolve } = deferred();
+        const { promise, resolve } = Promise.withResolvers<void>();
         return { call: (options) => call(() => promise, { clock, ...options }), answer: resolve };
       },
     },

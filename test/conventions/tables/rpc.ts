@@ -1,6 +1,5 @@
 import protobuf from 'protobufjs';
 import { onTestFinished } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.ts';
 import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
@@ -31,7 +30,7 @@ const blockedRpc = (
 ): WaitCheck => ({
   timesOut: 'timeout',
   prepare(fixture) {
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const server = serverOf(() => promise, {});
     const { run } = connect(server, fixture).service(service);
     onTestFinished(() => resolve());
@@ -84,7 +83,7 @@ export default {
           service: {
             timesOut: 'timeout',
             async prepare({ clock, keep }) {
-              const { promise, resolve } = deferred();
+              const { promise, resolve } = Promise.withResolvers<void>();
               const server = keep(
                 await openGrpcServer(
                   serverOf(() => promise, {}),

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { defineState, openClient, openReplica, openReplicaOn, type ClusterCalls } from '../../../src/entries/state.ts';
 import { connect, openMember, openMemberOn, stopOnSignals } from '../../../src/entries/state/node.ts';
@@ -40,7 +39,7 @@ async function openPair({ keep, clock }: RowFixture, more: object) {
 const blockedAsk = (role: 'replica' | 'client'): WaitCheck => ({
   timesOut: 'timeout',
   async prepare(fixture) {
-    const { promise, resolve: answer } = deferred();
+    const { promise, resolve: answer } = Promise.withResolvers<void>();
     const target = (await openPair(fixture, { onRequest: () => promise }))[role];
     return { call: (options) => target.ask('anything', options), answer };
   },

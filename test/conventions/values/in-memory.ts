@@ -1,5 +1,4 @@
 // Rows for the parts that need no engine.
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { FleetCache } from '../../../src/entries/cache/fleet.ts';
 import { CausalBroadcast } from '../../../src/entries/clock/broadcast.ts';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
@@ -97,7 +96,11 @@ export const inMemoryTrips: Trips = {
     trip.see(await trip.write((value) => a!.request('b', value)));
   },
   async 'CausalBroadcast: a value'(trip) {
-    const [network, members, { promise, resolve, reject }] = [encodingNetwork(), ['a', 'b'], deferred<unknown>()];
+    const [network, members, { promise, resolve, reject }] = [
+      encodingNetwork(),
+      ['a', 'b'],
+      Promise.withResolvers<unknown>(),
+    ];
     const open = (id: string) => new CausalBroadcast({ transport: network.transport(id), members, onError: reject });
     const [a, b] = members.map(open).map(trip.keep);
     b!.on('value', resolve);

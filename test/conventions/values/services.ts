@@ -1,6 +1,5 @@
 // Rows for the services that store values in an engine. The quick and the system tests pass different engines.
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { memoryStore, Settings, Tasks, type CoordinationStore, type Task } from '../../../src/entries/coordination.ts';
 import { openSchedule, type Jobs } from '../../../src/entries/jobs.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
@@ -59,7 +58,7 @@ export const streamTrips = (open: Open<Streams>): Trips => ({
 
 /** Runs the task `a` and its parts, and resolves with its result. */
 async function runTask(tasks: Tasks<Value, Value>, handler: (task: Task<Value, Value>) => Promise<Value | void>) {
-  const [stop, failure] = [new AbortController(), deferred<never>()];
+  const [stop, failure] = [new AbortController(), Promise.withResolvers<never>()];
   const run = (task: Task<Value, Value>) => handler(task).catch(failure.reject);
   const working = tasks.work(run, { signal: stop.signal });
   const finished = async (): Promise<void> => {
@@ -153,7 +152,7 @@ async function withTable<Part extends { createTable(): Promise<void> }>(part: Pa
 
 /** Resolves with the first message that a relay sends. */
 async function relayed(start: (send: (message: { body: unknown }) => void) => t.Relay): Promise<unknown> {
-  const { promise, resolve } = deferred<unknown>();
+  const { promise, resolve } = Promise.withResolvers<unknown>();
   await using _relay = start(({ body }) => resolve(body));
   return await promise;
 }

@@ -1,6 +1,5 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { redirectOf } from '../../../src/io/redis/cluster.ts';
 import { withScopedSignal, Connection, Subscription } from '../../../src/io/redis/connection.ts';
@@ -135,7 +134,7 @@ describe('ScriptClient', () => {
 it('`closeWhenIdle` closes a Redis connection when its last call finishes', async () => {
   const { dial, clients } = open();
   const connection = new Connection(dial);
-  const replies = [deferred(), deferred(), deferred()];
+  const replies = [Promise.withResolvers<void>(), Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const calls = replies.map(({ promise }) => connection.run(undefined, () => promise));
   connection.closeWhenIdle();
   for (const [at, { resolve }] of replies.entries()) {

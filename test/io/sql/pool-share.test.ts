@@ -1,7 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect, it } from 'vitest';
 import { TimeoutError } from '../../../src/base/core/errors.ts';
-import { deferred, type Deferred } from '../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { Outbox } from '../../../src/entries/transaction.ts';
 import { markAsMaintenance } from '../../../src/io/client/engine-calls.ts';
@@ -16,7 +15,7 @@ import { withSeparateShare, scopeToCall } from '../../../src/io/sql/pool-share.t
 function setUp(max: number) {
   const clock = new VirtualClock();
   const log: string[] = [];
-  const running = new Map<string, Deferred<object[]> & { tag: string; client: EventEmitter }>();
+  const running = new Map<string, PromiseWithResolvers<object[]> & { tag: string; client: EventEmitter }>();
   const server = { keeps: false, silent: 0, ended: [] as string[] };
   class Pool extends EventEmitter {
     readonly options = { max };
@@ -27,7 +26,7 @@ function setUp(max: number) {
       const client = Object.assign(new EventEmitter(), { release, query });
       async function query(text: string): Promise<object[]> {
         const tag = /quorate \w+/.exec(text)![0];
-        const answer = deferred<object[]>();
+        const answer = Promise.withResolvers<object[]>();
         if (!text.includes('pg_terminate_backend')) running.set(text.split(' ')[0]!, { ...answer, tag, client });
         else if (server.silent-- <= 0) {
           server.ended.push(tag);
@@ -145,7 +144,7 @@ it.each([
 
 it('only lease renewals open an extra connection when the pool is exhausted, one at a time', async () => {
   const { pool, call, after, answer, log } = setUp(10);
-  const free = deferred();
+  const free = Promise.withResolvers<void>();
   pool.free = free.promise;
   pool.on('connect', () => log.push('set up'));
   const [other] = [...'aXY'].map(call);
@@ -160,7 +159,7 @@ it('only lease renewals open an extra connection when the pool is exhausted, one
 
 it('a lease renewal that gets both a pooled and an extra connection releases both', async () => {
   const clock = new VirtualClock();
-  const free = deferred();
+  const free = Promise.withResolvers<void>();
   let releases = 0;
   const connect = () => free.promise.then(() => ({ query: () => [], release: () => void releases++ }));
   const database = registerPool({}, new Database({ dialect: 'postgres', connect, clock }), {
@@ -181,14 +180,14 @@ it('a lease renewal that gets both a pooled and an extra connection releases bot
 it('an aborted statement is killed through an extra connection when the pool is exhausted', async () => {
   const { pool, call, after, server, running } = setUp(4);
   await after(1).then(call('a').giveUp);
-  pool.free = deferred().promise;
+  pool.free = Promise.withResolvers<void>().promise;
   await after(6000);
   expect(server.ended).toEqual([running.get('a')!.tag]);
 });
 
 it('outbox relays blocked on a locked table do not exceed the pool share', async () => {
   const clock = new VirtualClock();
-  const unlocked = deferred<object[]>();
+  const unlocked = Promise.withResolvers<object[]>();
   let held = 0;
   const client = {
     query: (text: string) => (text.includes('quorate_outbox') ? unlocked.promise : Promise.resolve([])),

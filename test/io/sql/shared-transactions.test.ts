@@ -1,7 +1,6 @@
 import { EventEmitter } from 'node:events';
 import Sqlite from 'libsql';
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { openApp } from '../../../src/entries/app.ts';
 import { postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.ts';
 import { memoryStreams } from '../../../src/entries/stream.ts';
@@ -20,7 +19,7 @@ function setUp(max: number, unanswered = 'UPDATE') {
     if (text.includes('pg_terminate_backend')) return server.canKill ? [{}] : [];
     if (text.includes('backend_start')) return server.isConnected ? [] : [{}];
     if (text.includes('pg_stat_activity')) return server.isRunning ? [] : [{}];
-    return text === unanswered ? deferred<object[]>().promise : [];
+    return text === unanswered ? Promise.withResolvers<object[]>().promise : [];
   }
   class Pool extends EventEmitter {
     readonly options = { max };
@@ -64,7 +63,7 @@ it('handlers that wait for a lock use at most four fifths of the pool, and keep 
 
 it.each([1, 2, 10])('%i handlers that wait for each other may hold the whole pool', async (max) => {
   const { database, outcomeAfter } = setUp(max);
-  const all = deferred();
+  const all = Promise.withResolvers<void>();
   let started = 0;
   const meet = () => handlerTransaction(database, () => (++started === max ? all.resolve() : all.promise));
   expect(await outcomeAfter(1500, times(max, meet))).toBe('done');
@@ -113,7 +112,7 @@ it('a SQLite rollback does not undo the writes of code that was already running'
 
 it("a consumer with slow handlers does not yield to the event loop inside SQLite's transaction", async () => {
   const [handle, clock] = [new Sqlite(':memory:'), new VirtualClock()];
-  const [yields, done] = [new Set<boolean>(), deferred()];
+  const [yields, done] = [new Set<boolean>(), Promise.withResolvers<void>()];
   let now = 0;
   clock.now = () => now;
   clock.soon = (callback) => void setImmediate(() => (yields.add(handle.inTransaction), callback()));

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { deferred, sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/base/waiting/index.ts';
 import { Database, type SqlDialect } from '../../../src/io/sql/database.ts';
 import { handlerTransaction } from '../../../src/io/sql/handler-share.ts';
 import { registerPool, sharedPool } from '../../../src/io/sql/pools.ts';
@@ -14,7 +14,7 @@ const noop = (): unknown => undefined;
 function setUp(slow: string, state: Partial<typeof SERVER> = {}, dialect: SqlDialect = 'postgres') {
   const { clock } = new Traffic();
   const server = { ...SERVER, ...state, checks: [] as string[], closed: 0, held: 0, onCheck: noop, onConnect: noop };
-  let response = deferred<object[]>();
+  let response = Promise.withResolvers<object[]>();
   const rowsIf = (condition: boolean) => (condition ? [{}] : []);
   async function query(text: string): Promise<object[]> {
     if (!text.includes('/* quorate')) return text === slow ? response.promise : [];
@@ -37,7 +37,7 @@ function setUp(slow: string, state: Partial<typeof SERVER> = {}, dialect: SqlDia
     await clock.run(ms);
     return outcome;
   }
-  const answer = () => void (response.resolve([]), (response = deferred()));
+  const answer = () => void (response.resolve([]), (response = Promise.withResolvers()));
   return { database, server, clock, answer, outcomeAfter };
 }
 

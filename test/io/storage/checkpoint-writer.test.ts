@@ -1,7 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { CheckpointDataWriter } from '../../../src/io/storage/file/checkpoint-file.ts';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
 import { faultyLayer, systemError } from './faulty-layer.ts';
@@ -85,7 +84,7 @@ it.each([3, 5])(
 it("writes a checkpoint's footer only after an incremental sync has finished, so that the final sync is not skipped", async () => {
   const file = await nodeFileLayer.open(join(await temporaryDirectory(), 'checkpoint'), 'create');
   onTestFinished(() => file.close());
-  const synced = deferred<void>();
+  const synced = Promise.withResolvers<void>();
   vi.spyOn(file, 'sync').mockReturnValue(synced.promise);
   const writer = new CheckpointDataWriter(file);
   await writer.write(new Uint8Array(2 * 2 ** 20));

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import type { Journal } from '../../../src/base/core/journal.ts';
 import { seededRandom } from '../../../src/base/core/random.ts';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { EncryptedJournal, keyId } from '../../../src/entries/storage/encrypted.ts';
 import { backupFileJournal, openFileJournal, type FileJournal } from '../../../src/entries/storage/file.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
@@ -149,7 +148,7 @@ describe('after a change of encryption', () => {
   });
 
   it('keysInUse() waits until a checkpoint that is already current has removed the old checkpoint', async () => {
-    const [isCurrent, mayClose] = [deferred(), deferred()];
+    const [isCurrent, mayClose] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const file = await openForTest(await temporaryDirectory(), {
       fileLayer: {
         ...nodeFileLayer,
@@ -244,7 +243,7 @@ describe('erasing', () => {
     const faults: MutableFaults = {};
     const fileLayer = faultyLayer(new ForgetfulFileLayer(seededRandom(1)), faults);
     const journal = await overwritePlainEntry(await openInMemory(fileLayer));
-    const mayWrite = deferred();
+    const mayWrite = Promise.withResolvers<void>();
     faults.write = (bytes, put) => (delete faults.write, mayWrite.promise.then(() => put(bytes)));
     const calls = [journal.append([entry('g', 2)]), journal.keysInUse()];
     await nextTurn();
@@ -279,7 +278,7 @@ describe('erasing', () => {
     const faults: MutableFaults = {};
     const layer = new ForgetfulFileLayer(seededRandom(1));
     const journal = await overwritePlainEntry(await openInMemory(faultyLayer(layer, faults)));
-    const [isSyncing, maySync] = [deferred(), deferred()];
+    const [isSyncing, maySync] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     faults.truncate = () => {
       faults.sync = (sync) => (delete faults.sync, isSyncing.resolve(), maySync.promise.then(sync));
     };
@@ -316,7 +315,7 @@ describe('erasing', () => {
 
   it('delays `close` until the copy is finished', async () => {
     const layer = new ForgetfulFileLayer(seededRandom(1));
-    const [isErasing, mayContinue] = [deferred(), deferred<number>()];
+    const [isErasing, mayContinue] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
     const freeBytes = (): Promise<number> => (isErasing.resolve(), mayContinue.promise);
     const journal = await overwritePlainEntry(await openInMemory(Object.assign(layer, { freeBytes })));
     const listed = journal.keysInUse();

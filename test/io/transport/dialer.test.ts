@@ -1,7 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import type { StreamRefusal } from '../../../src/io/transport/stream/byte-stream.ts';
 import type { StreamNode } from '../../../src/io/transport/stream/node.ts';
 import type { StreamTransportOptions } from '../../../src/io/transport/stream/options.ts';
@@ -109,7 +108,7 @@ describe('on a slow link', () => {
 
   it('gives `admit` a `handshakeTimeoutMs` of its own', async () => {
     const wire = Object.assign(new VirtualWire(), { delayMs: 200 });
-    const answer = deferred<StreamRefusal | null>();
+    const answer = Promise.withResolvers<StreamRefusal | null>();
     const events = eventsOf(wire.node('b', { handshakeTimeoutMs: 500 }));
     dialerOn(wire);
     await pass(0);
@@ -263,7 +262,7 @@ describe("while the peer's `admit` is slow, the peer's own connection", () => {
   /** `b` is still deciding about the connection of `a`, which has the smaller id, and dials `a` itself. */
   async function standingBy() {
     const wire = new VirtualWire();
-    const answer = deferred<StreamRefusal | null>();
+    const answer = Promise.withResolvers<StreamRefusal | null>();
     const b = wire.node('b', { onConnectionProblem() {} });
     const { a } = dialerOn(wire, { onConnectionProblem() {} });
     const events = [eventsOf(a), eventsOf(b)];

@@ -1,5 +1,4 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import type { QuorateError } from '../../../src/entries/core.ts';
 import { nextTurn } from '../../support/next-turn.ts';
 import { Relay } from '../../support/relay.ts';
@@ -159,7 +158,7 @@ it.each(['before', 'after'])(
     const bench = new StreamBench(tcp);
     onTestFinished(() => bench.reset());
     const a = await bench.node('a', { secret });
-    const verdicts = [deferred<boolean>(), deferred<boolean>()];
+    const verdicts = [Promise.withResolvers<boolean>(), Promise.withResolvers<boolean>()];
     const verify = vi.spyOn(crypto.subtle, 'verify');
     for (const { promise } of verdicts) verify.mockReturnValueOnce(promise);
     onTestFinished(() => verify.mockRestore());

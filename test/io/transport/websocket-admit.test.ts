@@ -4,7 +4,6 @@ import { createServer as createSecureServer } from 'node:https';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { deferred, type Deferred } from '../../../src/base/waiting/index.ts';
 import { processHolds } from '../../../src/base/waiting/process-hold.ts';
 import type { StreamTransport } from '../../../src/entries/transport/websocket/node.ts';
 import { nextTurn } from '../../support/next-turn.ts';
@@ -34,9 +33,9 @@ function openPage(id: string, server: StreamTransport, user: string, options: ob
 
 /** An `admit` whose calls the test answers. */
 function manualAdmit() {
-  const calls: Deferred<boolean>[] = [];
-  const admit = (): Promise<boolean> => calls[calls.push(deferred<boolean>()) - 1]!.promise;
-  const call = async (index: number): Promise<Deferred<boolean>> => {
+  const calls: PromiseWithResolvers<boolean>[] = [];
+  const admit = (): Promise<boolean> => calls[calls.push(Promise.withResolvers<boolean>()) - 1]!.promise;
+  const call = async (index: number): Promise<PromiseWithResolvers<boolean>> => {
     await spinUntil(() => calls.length > index);
     return calls[index]!;
   };

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { RaftNode, type FollowerStatus, type RaftNodeOptions } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
@@ -38,7 +37,7 @@ describe.each<[string, Open<AnyNode, RaftNodeOptions<string>>]>([
     await cluster.stop('b');
     const other = await cluster.leader();
     await write(cluster, other, 'one');
-    const replay = deferred();
+    const replay = Promise.withResolvers<void>();
     (await cluster.start('b')).notebook.beforeApply = () => replay.promise;
     return { cluster, other, finishReplay: replay.resolve };
   }

@@ -1,7 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { intercept } from '../../io/requests/intercept.ts';
@@ -207,7 +206,7 @@ describe('a forwarded proposal', () => {
 
   it('rejects with `closed` while it waits for the local state machine', async () => {
     const { cluster, node, notebook } = await start(raft, { callTimeoutMs: 300 });
-    notebook.beforeApply = () => deferred().promise;
+    notebook.beforeApply = () => Promise.withResolvers<void>().promise;
     const proposal = node.propose(line('x'));
     void node.stop();
     expect(await cluster.failure(proposal)).toMatchObject({ code: 'closed', outcome: 'unknown' });

@@ -1,6 +1,5 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { meaningOf } from '../../../src/base/core/error-meaning.ts';
 import { OverloadedError, type QuorateError } from '../../../src/base/core/errors.ts';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
@@ -83,7 +82,7 @@ describe("a follower's window", () => {
   it('opens before the commit if the leader sends no receipts, as older versions do', async () => {
     const { cluster, leader, link, node, transport } = await start();
     intercept(transport, CHANNEL, (_to, message, send) => (Object.assign(message as object, { index: 0 }), send()));
-    leader.notebook.beforeApply = () => deferred().promise;
+    leader.notebook.beforeApply = () => Promise.withResolvers<void>().promise;
     for (let i = 0; i < 3; i++) void outcomeOf(node.propose(LARGE));
     await cluster.run(8);
     expect(link.commands).toBe(3);
@@ -216,7 +215,7 @@ describe('a proposal that waits for the window', () => {
 describe('a forwarded proposal that the leader has appended', () => {
   it("resolves although the leader's state machine hangs, and leaves no listener on its signal", async () => {
     const { cluster, leader, propose } = await start();
-    leader.notebook.beforeApply = () => deferred().promise;
+    leader.notebook.beforeApply = () => Promise.withResolvers<void>().promise;
     const { signal } = new AbortController();
     expect(await cluster.settled(propose('x', signal))).toBe('1: x');
     expect(getEventListeners(signal, 'abort')).toEqual([]);
@@ -234,7 +233,7 @@ describe('a forwarded proposal that the leader has appended', () => {
     'that is applied here stops waiting for the leader once %s',
     async (end) => {
       const { cluster, leader, otherId, node, propose } = await start({ callTimeoutMs: 5000 });
-      leader.notebook.beforeApply = () => deferred().promise;
+      leader.notebook.beforeApply = () => Promise.withResolvers<void>().promise;
       const call = propose('x');
       await cluster.run(50);
       expect(await Promise.race([call, Promise.resolve('pending')])).toBe('pending');
@@ -246,7 +245,7 @@ describe('a forwarded proposal that the leader has appended', () => {
 
   it('does not disturb the other answers of its batch if its receipt arrives after an abort', async () => {
     const { cluster, leader, propose } = await start();
-    leader.notebook.beforeApply = () => deferred().promise;
+    leader.notebook.beforeApply = () => Promise.withResolvers<void>().promise;
     const controller = new AbortController();
     const answers: (() => unknown)[] = [];
     intercept(leader.transport, CHANNEL, (_to, _message, send) => (answers.push(send), null));
@@ -306,7 +305,7 @@ describe('a forwarded proposal that the leader has appended', () => {
     await cluster.settled(propose('x'));
     await cluster.stop(id);
     const { node, notebook } = await cluster.start(id);
-    const gate = deferred();
+    const gate = Promise.withResolvers<void>();
     notebook.beforeApply = () => gate.promise;
     await cluster.leader();
     leader.transport.channel(CHANNEL).trySend!(id, answers[0]);
@@ -360,7 +359,7 @@ it("the leader's `overloaded` is both an `OverloadedError` and a `RequestError` 
 
 it("the follower's `drained` waits until an overloaded leader accepts proposals again", async () => {
   const { cluster, leader, node } = await start({ maxUncommittedBytes: 1000 });
-  const gate = deferred();
+  const gate = Promise.withResolvers<void>();
   leader.notebook.beforeApply = () => gate.promise;
   await cluster.settled(node.propose(new Uint8Array(600)));
   expect(await cluster.failure(node.propose(new Uint8Array(600)))).toBeInstanceOf(OverloadedError);

@@ -1,6 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { ChannelListener } from '../../../src/base/core/transport.ts';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { PositionedBody, withPositions } from '../../../src/replication/consensus/leader-log/forwarding-channel.ts';
 import { Forwarding, type ForwardingHost } from '../../../src/replication/consensus/leader-log/forwarding.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
@@ -23,7 +22,7 @@ function recordingChannel() {
 /** A server that first led term 2. It appends at index 7 of term 3, and answers once `gate` resolves. */
 function server() {
   const { channel, sent, listeners } = recordingChannel();
-  const gate = deferred();
+  const gate = Promise.withResolvers<void>();
   const host: ForwardingHost = {
     propose: (_command, _options, onAppended) => (onAppended?.(7, 3), gate.promise.then(() => 'result')),
     drained: () => gate.promise,
@@ -68,7 +67,7 @@ it('a leader holds at most 4,096 long polls from followers that wait for capacit
   expect(sent).toMatchObject([{ id: 4097 }]);
   gate.resolve();
   await nextTask();
-  host.drained = () => deferred().promise;
+  host.drained = () => Promise.withResolvers<void>().promise;
   await receive({ body: null }, 4097);
   expect(sent).toHaveLength(4098);
 });

@@ -2,12 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { SerialQueue } from '../../../src/replication/log/serial-queue.ts';
 
 /** Returns a promise with its `resolve` and `reject` functions. */
-function deferred(): { promise: Promise<void>; resolve: () => void; reject: (error: unknown) => void } {
-  let resolve!: () => void;
-  let reject!: (error: unknown) => void;
-  const promise = new Promise<void>((yes, no) => ([resolve, reject] = [yes, no]));
-  return { promise, resolve, reject };
-}
 
 async function flushMicrotasks(): Promise<void> {
   for (let turn = 0; turn < 10; turn++) await Promise.resolve();
@@ -44,7 +38,7 @@ describe('SerialQueue', () => {
 
   it('waits for an async job before running the next job', async () => {
     const { jobs, done, note } = setup();
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     jobs.run(() => promise);
     jobs.run(note('2'));
     jobs.run(note('3'));
@@ -95,7 +89,7 @@ describe('SerialQueue', () => {
 
   it('drops queued and later jobs once closed', async () => {
     const { jobs, done, failures, note } = setup();
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     jobs.run(() => promise);
     jobs.run(note('2'));
     jobs.close();
@@ -108,7 +102,7 @@ describe('SerialQueue', () => {
 
   it('does not report a job that fails after `close()`', async () => {
     const { jobs, failures } = setup();
-    const { promise, reject } = deferred();
+    const { promise, reject } = Promise.withResolvers<void>();
     jobs.run(() => promise);
     jobs.close();
     reject(new Error('late'));

@@ -1,6 +1,5 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import type { AnyStateMachine, LogNodeOptions, LogNodeStatus, ReplicatedLog } from '../../../src/entries/host.ts';
 import { plainCommand, withSessions } from '../../../src/entries/host/sessions.ts';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
@@ -164,7 +163,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     'stores a consistent snapshot from %s, and keeps applying during the write',
     async (_, form) => {
       const { node, journal, add, settled, restarted, warnings } = await afterThreeCommands(form);
-      const disk = deferred();
+      const disk = Promise.withResolvers<void>();
       const checkpoint = journal.checkpoint.bind(journal);
       async function* late(chunks: AsyncIterable<Uint8Array>) {
         await disk.promise;

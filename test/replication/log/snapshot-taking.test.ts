@@ -3,7 +3,6 @@ import { buffer } from 'node:stream/consumers';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { systemClock, type Journal, type JournalRecord } from '../../../src/entries/core.ts';
 import { withSessions } from '../../../src/entries/host/sessions.ts';
 import { openFileJournal } from '../../../src/entries/storage/file.ts';
@@ -276,13 +275,13 @@ describe('taking snapshots', () => {
 
   it('does not resubmit a snapshot that failed while waiting for another checkpoint', async () => {
     const journal = new MemoryJournal();
-    const other = deferred();
+    const other = Promise.withResolvers<void>();
     journal.checkpoint = () => other.promise;
     void checkpoint(journal, 'g', (async function* () {})(), { keepFrom: 1, carry: [] });
     const submitted: number[] = [];
     const host = new Host(journal, { submit: (index) => submitted.push(index) });
     const good = host.snapshot;
-    const chunk = deferred<Uint8Array>();
+    const chunk = Promise.withResolvers<Uint8Array>();
     host.snapshot = async function* () {
       yield await chunk.promise;
     };

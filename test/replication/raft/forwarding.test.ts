@@ -1,6 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { OverloadedError } from '../../../src/base/core/errors.ts';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { Forwarding } from '../../../src/replication/consensus/leader-log/forwarding.ts';
@@ -11,7 +10,7 @@ import { NotLeaderError } from '../../../src/replication/log/log-errors.ts';
 function refusedWith(error: Error) {
   const clock = new VirtualClock();
   const network = new MemoryNetwork();
-  const capacity = deferred();
+  const capacity = Promise.withResolvers<void>();
   const host = { propose: vi.fn(() => Promise.reject(error)), drained: vi.fn(() => capacity.promise) };
   const drained = vi.fn();
   const held: BlockedCallers = new BlockedCallers({ clock, isFull: () => follower.isOverloaded('a'), drained });

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred, unlessAborted } from '../../../src/base/waiting/index.ts';
+import { unlessAborted } from '../../../src/base/waiting/index.ts';
 import { QuorateError, TimeoutError } from '../../../src/entries/core.ts';
 import { counter, defineState } from '../../../src/entries/state.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
@@ -84,7 +84,7 @@ it.each(['late', 'newer'] as const)(
   'a watch that has repeated its request cancels the other request if the %s one is answered first',
   async (first) => {
     const { clock, ask, watches } = open();
-    const answers = { late: deferred<unknown>(), newer: deferred<unknown>() };
+    const answers = { late: Promise.withResolvers<unknown>(), newer: Promise.withResolvers<unknown>() };
     const cancelled: string[] = [];
     ask.mockImplementationOnce(((_: unknown, { signal }: { signal: AbortSignal }, call: RetriedCall) => {
       call.trackLate({ to: 'a', answer: answers.late.promise, cancel() {}, release: () => cancelled.push('late') });

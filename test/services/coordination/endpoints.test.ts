@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred, unlessAborted } from '../../../src/base/waiting/index.ts';
+import { unlessAborted } from '../../../src/base/waiting/index.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { Endpoints } from '../../../src/services/coordination/requests/endpoints.ts';
@@ -9,7 +9,7 @@ const unavailable = new QuorateError('unavailable', 'no route', { outcome: 'unkn
 
 it('a late failure of an old endpoint does not switch away from the working endpoint', async () => {
   const endpoints = new Endpoints(['a', 'b', 'c']);
-  const late = deferred();
+  const late = Promise.withResolvers<void>();
   const asking = endpoints.send(false, signal, () => late.promise);
   await endpoints.send(true, signal, async (url) => url === 'c' || Promise.reject(unavailable));
   late.reject(unavailable);
@@ -38,7 +38,7 @@ describe('a request that its caller aborts', () => {
     /** Sends a request that gets no response. Returns a function that aborts it. */
     const hang = (holdMs = 0) => {
       const controller = new AbortController();
-      const never = () => unlessAborted(deferred().promise, controller.signal);
+      const never = () => unlessAborted(Promise.withResolvers<void>().promise, controller.signal);
       const sending = endpoints.send(true, controller.signal, never, holdMs).catch(() => {});
       return () => (controller.abort(new QuorateError('timeout', '')), sending);
     };

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred, onAbort } from '../../../src/base/waiting/index.ts';
+import { onAbort } from '../../../src/base/waiting/index.ts';
 import { createStore, unavailableError, type WatchEvent } from '../../../src/entries/coordination.ts';
 import { OwnWrites } from '../../../src/services/coordination/own-writes.ts';
 import { WatchRecorder } from '../../../src/tools/testing/conformance/store-fixture.ts';
@@ -29,8 +29,8 @@ it('a watch neither misses nor repeats writes that race with its initial listing
 it('a polling watch reports changes in revision order, and resyncs once when the cluster changes', async () => {
   const owners = new Owners();
   const { subscribe, ...client } = owners.client();
-  let change = deferred();
-  const engine = { ...client, cluster: 'first', changed: () => (change = deferred()).promise };
+  let change = Promise.withResolvers<void>();
+  const engine = { ...client, cluster: 'first', changed: () => (change = Promise.withResolvers<void>()).promise };
   const store = createStore(engine);
   const poll = (): Promise<void> => (change.resolve(), owners.run(100));
   for (const key of ['x', 'y', 'z']) await store.put(key, '');
@@ -114,7 +114,7 @@ describe('a watch on an engine whose next poll never comes', () => {
 
   it.each(['put', 'delete'] as const)('sees a %s that overtakes a listing', async (call) => {
     const { store, listings, seen } = await start();
-    const response = deferred();
+    const response = Promise.withResolvers<void>();
     listings.delay = response.promise;
     await store.put('a/1', '').then(seen);
     await (call === 'put' ? store.put('a/1', '') : store.delete('a/1'));

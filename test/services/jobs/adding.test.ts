@@ -1,6 +1,5 @@
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { z } from 'zod';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { Jobs, type JobEngine, type JobOptions, type QueueOptions } from '../../../src/entries/jobs.ts';
 import { unavailable, never, range, World } from './world.ts';
@@ -184,7 +183,7 @@ describe('add', () => {
   });
 
   it('still sends jobs with other keys while a transaction blocks one job', async () => {
-    const [world, free, { requests, add }] = [new World(), deferred(), recordingAdd()];
+    const [world, free, { requests, add }] = [new World(), Promise.withResolvers<void>(), recordingAdd()];
     const held: JobEngine['add'] = async (jobs, options) => {
       if (jobs.some(({ id }) => id === 'held')) {
         if (options?.givesWay === true) throw new QuorateError('conflict', 'held');
@@ -286,7 +285,7 @@ describe('addMany', () => {
 it('`add` preserves the order of same-key jobs that wait for different open transactions', async () => {
   const world = new World();
   const engine = recordingAdd();
-  const commits = [deferred(), deferred()];
+  const commits = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const add: JobEngine['add'] = async (jobs, options) => {
     const commit = commits[Number(jobs[0]!.input)];
     if (commit && options?.givesWay) throw new QuorateError('conflict', 'a transaction has the id');

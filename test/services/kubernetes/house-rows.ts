@@ -1,4 +1,3 @@
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { LeaseElection, LeaseMutex, type KubernetesClient } from '../../../src/entries/kubernetes.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import type { Row, WaitCheck, BlockedCall } from '../../conventions/table.ts';
@@ -19,7 +18,7 @@ function clientOf(
 
 function pendingCall(callOf: (client: KubernetesClient) => BlockedCall['call'], timesOut?: string): WaitCheck {
   const prepare: WaitCheck['prepare'] = ({ clock, keep }) => {
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     return { call: callOf(keep(clientOf(clock, promise))), answer: () => resolve() };
   };
   return { prepare, ...(timesOut !== undefined && { timesOut }) };

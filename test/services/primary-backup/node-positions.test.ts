@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { initialState } from '../../../src/entries/primary-backup.ts';
 import { AppliedPosition } from '../../../src/services/primary-backup/node-positions.ts';
 import { line, numberedLines } from '../../replication/log/log-cluster.ts';
@@ -22,7 +21,7 @@ describe('a read with a token', () => {
   ])('gets a token that includes a running async `apply`, in %s mode', async (_, start) => {
     const { scene, cluster } = await start();
     const { notebook, node } = cluster.get('a');
-    const applying = deferred();
+    const applying = Promise.withResolvers<void>();
     notebook.beforeApply = () => (notebook.lines.push('visible early'), applying.promise);
     const writing = node.propose(line('one'));
     await scene.untilHas('a', ['visible early']);

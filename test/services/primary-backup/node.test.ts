@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { line, numberedLines } from '../../replication/log/log-cluster.ts';
 import { errorLike, startWithStaleSurvivor, startAsynchronous, startSynchronous } from './node-cluster.ts';
 
@@ -401,7 +400,7 @@ it('a primary reports that it has fewer copies than minInSync after a forced pro
 
 it('a leadership transfer to an out-of-sync backup is refused even if another backup is in sync', async () => {
   const { scene, cluster } = await startSynchronous({ ids: THREE, stalledWriteMs: 10_000 });
-  const disk = deferred();
+  const disk = Promise.withResolvers<void>();
   cluster.get('c').journal.beforeAppend = () => disk.promise;
   await scene.write('a', 'one');
   const error = await cluster.failure(scene.node('a').transferLeadership('c'));

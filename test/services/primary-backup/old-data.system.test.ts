@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { CLUSTER_ID_KEY } from '../../../src/replication/log/cluster-id.ts';
 import { errorLike, KEY, startWithStaleSurvivor, startSynchronous } from './node-cluster.ts';
 import { Cluster, HEARTBEAT, TIMEOUT } from './script.ts';
@@ -147,7 +146,7 @@ describe('a member restarted after a forced promotion', () => {
     const { scene, cluster } = await startWithStaleSurvivor();
     await cluster.settled(scene.node('b').promote({ force: true }));
     await scene.write('b', 'three');
-    const slowStore = deferred();
+    const slowStore = Promise.withResolvers<void>();
     scene.link('a').delay = slowStore.promise;
     await cluster.start('a');
     await cluster.run(50);

@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../../src/base/waiting/index.ts';
 import { Database, type Row } from '../../../src/entries/sql.ts';
 import type { Clock } from '../../../src/entries/core.ts';
 
@@ -29,7 +28,7 @@ class FakeServer {
   readonly database: Database;
   readonly #clock: Clock;
   #promotedAt: number | undefined;
-  #thawed: Deferred = deferred();
+  #thawed: PromiseWithResolvers<void> = Promise.withResolvers<void>();
 
   constructor(clock: Clock, isPrimary: boolean) {
     this.#clock = clock;
@@ -62,7 +61,7 @@ class FakeServer {
   thaw(): void {
     this.state = 'up';
     this.#thawed.resolve();
-    this.#thawed = deferred();
+    this.#thawed = Promise.withResolvers<void>();
   }
 
   async #query(text: string): Promise<Row[]> {

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { RoundRobin } from '../../../src/entries/balancer.ts';
 import { budget } from '../../support/budget.ts';
 import { fakeCluster } from './fake-cluster.ts';
@@ -157,7 +156,7 @@ describe("the router's limits", () => {
     const world = await openRouterFixture({ waitMs: 0, ...options });
     const session = world.router.session();
     await world.write(session);
-    const gate = deferred();
+    const gate = Promise.withResolvers<void>();
     const block = () => world.router.readOn(() => gate.promise, { session: world.router.session(session.token) });
     return { ...world, session, gate, block };
   }
@@ -183,7 +182,7 @@ describe("the router's limits", () => {
 
   it("nested reads take turns on their parent's slot, while other reads of the session wait", async () => {
     const { router, session, gate, block } = await withoutReplicas({ maxFallbacks: 1 });
-    const begun = deferred();
+    const begun = Promise.withResolvers<void>();
     const work = () => Promise.all([block(), block(), block(), Promise.resolve().then(() => begun.resolve())]);
     const reads = [router.readOn(work, { session }), router.readOn(() => {}, { session })];
     await begun.promise;
@@ -195,7 +194,7 @@ describe("the router's limits", () => {
 
   it('a nested read cannot borrow the slot of a read that has finished', async () => {
     const { router, session, block } = await withoutReplicas({ maxFallbacks: 2, timeoutMs: 0 });
-    const ended = deferred();
+    const ended = Promise.withResolvers<void>();
     void block();
     const readLater = () => ({ late: ended.promise.then(() => router.readOn(() => {}, { session })) });
     const { late } = await router.readOn(readLater, { session });

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import type { CoordinationStore } from '../../../src/entries/coordination.ts';
 import { defineService, method, RequestError, rpcClient, rpcServer, type } from '../../../src/entries/rpc.ts';
 import type { Middleware, OutgoingCall } from '../../../src/entries/rpc.ts';
@@ -54,7 +53,7 @@ describe.each(['a', 'gateway'])('a call from %s', (from) => {
 
   it('a running call delays a handover, and the next call waits for the new owner', async () => {
     const { world, rooms, key } = await setUp();
-    const done = deferred<string>();
+    const done = Promise.withResolvers<string>();
     world.handle = (_, __, id) => (id === 'a' ? done.promise : id);
     const first = rooms.say(key, 1);
     await world.until(() => world.handled.length === 1);
@@ -175,7 +174,7 @@ describe('calls routed by key', () => {
   it('nested calls from A to B to A do not deadlock, even during a handover', async () => {
     const world = new Rooms();
     const { rooms, shards, key } = await world.start('a');
-    const begin = deferred();
+    const begin = Promise.withResolvers<void>();
     world.handle = async (path, { context }) => {
       const [next, ...rest] = path as string[];
       await begin.promise;

@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/base/core/errors.ts';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { ShardOwnership } from '../../../src/services/shards/ownership.ts';
 
@@ -38,7 +37,7 @@ describe('ShardOwnership', () => {
   it.each([true, false])(
     'reports an error during release unless the release caused it (caused by release: %s)',
     async (isCause) => {
-      const work = deferred();
+      const work = Promise.withResolvers<void>();
       const { holding, clock, report } = hold(() => work.promise);
       await clock.run(1);
       holding.release();

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred, sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/base/waiting/index.ts';
 import { createStore, memoryStore, unavailableError } from '../../../src/entries/coordination.ts';
 import { openShards, type OwnedShard, type ShardsOptions } from '../../../src/entries/shards.ts';
 import { shardOf } from '../../../src/services/shards/layout.ts';
@@ -25,7 +25,7 @@ describe('openShards', () => {
 
   it('starts a shard on its new owner, with a higher token, only after the old `run` returns', async () => {
     const world = new World();
-    const done = deferred();
+    const done = Promise.withResolvers<void>();
     const a = await world.join('a', { run: () => done.promise });
     await world.untilOwns(a, 4);
     const old = a.owned(3)!;
@@ -75,7 +75,7 @@ describe('openShards', () => {
 
   it('takes shards back when the member that they were handed to crashes', async () => {
     const world = new World();
-    const done = deferred();
+    const done = Promise.withResolvers<void>();
     const a = await world.join('a', { run: () => done.promise });
     await world.untilOwns(a, 4);
     const crashing = world.openCuttable();
@@ -113,7 +113,7 @@ describe('openShards', () => {
   it('does not start a shard while the deletion of its owner key is still pending', async () => {
     const world = new World();
     const [client, late] = [world.client(), [] as (() => unknown)[]];
-    const arrival = deferred();
+    const arrival = Promise.withResolvers<void>();
     let isDelayed = true;
     const store = world.open({
       async put(key, value, conditions) {

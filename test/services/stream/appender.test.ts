@@ -1,5 +1,4 @@
 import { expect, it, vi } from 'vitest';
-import { deferred, type Deferred } from '../../../src/base/waiting/index.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import type { StreamEngine } from '../../../src/entries/stream.ts';
 import { unavailable, never, range } from '../jobs/world.ts';
@@ -59,7 +58,7 @@ it('`append` queues at most 100,000 unsent records, and accepts more once they s
  */
 function faultyStream() {
   const world = new World();
-  const held = new Map<string | null, Deferred<void>>();
+  const held = new Map<string | null, PromiseWithResolvers<void>>();
   const down = new Set<number>();
   const written: string[] = [];
   const append = vi.fn<StreamEngine['append']>(async (_, all) => {
@@ -86,7 +85,7 @@ function faultyStream() {
 
 it('an append to a locked key is resent once the key is unlocked, and does not block other keys', async () => {
   const { world, streams, held, written, append, add, free } = faultyStream();
-  held.set('0a', deferred());
+  held.set('0a', Promise.withResolvers<void>());
   const first = add('0a1');
   await world.run(5);
   void add('0c1');
@@ -102,11 +101,11 @@ it('an append to a locked key is resent once the key is unlocked, and does not b
 
 it('`append` rejects with `conflict` once a key has been locked for one second in total', async () => {
   const { world, held, add, free } = faultyStream();
-  held.set('0a', deferred());
+  held.set('0a', Promise.withResolvers<void>());
   const ends = add('0a1');
   await world.run(600);
   free('0a');
-  held.set('0a', deferred());
+  held.set('0a', Promise.withResolvers<void>());
   await world.run(500);
   free('0a');
   expect(await world.end(ends)).toMatchObject({ code: 'conflict', outcome: 'failed' });

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { FinalError } from '../../../src/entries/stream.ts';
 import { never, range } from '../jobs/world.ts';
 import { spiedStream } from './spied-stream.ts';
@@ -27,7 +26,7 @@ describe('appending', () => {
 describe('aggregate commands for one key', () => {
   it('queues a limited number of abortable commands without blocking other keys', async () => {
     const world = new World();
-    const gate = deferred();
+    const gate = Promise.withResolvers<void>();
     const decide = async ([by]: readonly number[]) => (by === 0 && (await gate.promise), { by: by! });
     const bank = bankOf(world.open(), { decide });
     const first = bank.execute('a', [0]);

@@ -1,5 +1,4 @@
 import { expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { ReadLimiter } from '../../../src/services/stream/groups/read-limiter.ts';
 import { nextTurn } from '../../support/next-turn.ts';
 import { unavailable, range } from '../jobs/world.ts';
@@ -9,7 +8,7 @@ const { signal } = new AbortController();
 it('`ReadLimiter` allows eight concurrent reads, even after reads have failed or been aborted', async () => {
   const limiter = new ReadLimiter(() => true);
   for (const _ of range(3)) {
-    const answer = deferred();
+    const answer = Promise.withResolvers<void>();
     const leaving = new AbortController();
     const read = vi.fn(() => answer.promise);
     const reads = Promise.allSettled(range(11).map((at) => limiter.schedule(at === 9 ? leaving.signal : signal, read)));

@@ -1,5 +1,4 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/timeout.ts';
 import type { StreamInfo } from '../../../src/services/stream/engine.ts';
 import type { PartitionRun } from '../../../src/services/stream/groups/partition-run.ts';
 import type { PositionTable } from '../../../src/services/stream/groups/position-table.ts';
@@ -121,7 +120,7 @@ describe('a restore watch', () => {
   ])(
     'if reading the database takes %i ms and the local offsets are %j, reports the applied offsets %o',
     async (readMs, local, expected) => {
-      const [{ watch, table, clock }, read] = [setup(...local), deferred<Map<number, number>>()];
+      const [{ watch, table, clock }, read] = [setup(...local), Promise.withResolvers<Map<number, number>>()];
       table.read.mockReturnValue(read.promise);
       const applied = watch.applied(info);
       await clock.run(readMs);

@@ -1,7 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
-import { groupBy } from '../../../src/base/collections/grouped.ts';
 import { formatResult } from '../../stress/mutation/report.ts';
 import { runStryker } from '../../stress/mutation/run-stryker.ts';
 import { changedSince, fileOf, filesIn, nearbyFolder, testsIn, type Target } from '../../stress/mutation/targets.ts';
@@ -52,7 +51,7 @@ const chosenTests =
   );
 if (chosenTests?.length === 0) program.error('error: no test file matches --tests; check it, or add --system');
 
-const groups = groupBy(selectTargets(), (target) => (chosenTests ? 'test' : nearbyFolder(target, suites)));
+const groups = Map.groupBy(selectTargets(), (target) => (chosenTests ? 'test' : nearbyFolder(target, suites)));
 const totals = { mutants: 0, survivors: 0, timeouts: 0, failedRuns: 0 };
 for (const [folder, targets] of groups) {
   const tests = chosenTests ?? testsIn(folder, suites);

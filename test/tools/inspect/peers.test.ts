@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred, sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/base/waiting/index.ts';
 import { inspect, type ClusterView, type Part } from '../../../src/entries/inspect.ts';
 import { MemoryNetwork } from '../../../src/io/transport/memory.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
@@ -58,7 +58,7 @@ it.each([
   [61_000, 504, 'unknown'],
 ])('a proxied command that takes %i ms returns status %i and outcome %s', async (ms, status, outcome) => {
   const { a, b, clock } = cluster();
-  const began = deferred<void>();
+  const began = Promise.withResolvers<void>();
   b.run.mockImplementation(() => {
     began.resolve();
     return sleep(clock, ms);

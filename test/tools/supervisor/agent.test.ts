@@ -2,7 +2,6 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { AgentClient, type AgentOptions } from '../../../src/entries/supervisor.ts';
 import { AgentRequests } from '../../../src/tools/supervisor/agent/requests.ts';
 import { writeJson } from '../../../src/tools/supervisor/agent/state-files.ts';
@@ -163,7 +162,7 @@ describe('an agent without running processes', () => {
     const options = versioned();
     const agent = await agents.open(options);
     agent.setPrograms({});
-    const download = deferred();
+    const download = Promise.withResolvers<void>();
     const fetch = vi.spyOn(agent, 'fetch').mockReturnValue(download.promise);
     const answer = vi.spyOn(AgentRequests.prototype, 'answer');
     onTestFinished(() => answer.mockRestore());

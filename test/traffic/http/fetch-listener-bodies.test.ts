@@ -3,7 +3,6 @@ import { Agent, request, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.ts';
 import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.ts';
 import { catchWarnings } from '../../support/warnings.ts';
@@ -44,7 +43,7 @@ describe.each<[string, FetchHandler]>([
 });
 
 it('`fetchListener` lets a handler keep reading the request body after responding', async () => {
-  const read = deferred<string>();
+  const read = Promise.withResolvers<string>();
   const url = await serveListener(fetchListener((req) => (void req.text().then(read.resolve), new Response())));
   await post(url, 'a'.repeat(1 << 20));
   expect(await read.promise).toHaveLength(1 << 20);
@@ -54,7 +53,7 @@ it.each([true, false])(
   'a client disconnect rejects the body read without calling `onError` (responded: %s)',
   async (isAnswered) => {
     const onError = vi.fn();
-    const began = deferred<{ body: Promise<string> }>();
+    const began = Promise.withResolvers<{ body: Promise<string> }>();
     const handler: FetchHandler = (req) => {
       const body = req.text();
       began.resolve({ body });

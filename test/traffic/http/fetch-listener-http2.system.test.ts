@@ -1,12 +1,11 @@
 import { once } from 'node:events';
 import { connect, createServer, type Http2ServerRequest } from 'node:http2';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { fetchListener } from '../../../src/entries/http/node.ts';
 import { listen } from './serve-listener.ts';
 
 it('`fetchListener` sends the full response to a slow HTTP/2 client that never ends its request', async () => {
-  const [answer, gaveUp] = ['x'.repeat(10_000), deferred()];
+  const [answer, gaveUp] = ['x'.repeat(10_000), Promise.withResolvers<void>()];
   const server = createServer(
     fetchListener(({ body }) => {
       body!.getReader().closed.catch(() => gaveUp.resolve());

@@ -4,7 +4,6 @@ import { Readable } from 'node:stream';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { fetchListener } from '../../../src/entries/http/node.ts';
 import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.ts';
 import { serve } from './fetch-listener-fixtures.ts';
@@ -41,7 +40,7 @@ it.each([
 );
 
 it("a request's signal still aborts on client disconnect after garbage collection", async () => {
-  const began = deferred<AbortSignal>();
+  const began = Promise.withResolvers<AbortSignal>();
   const url = await serve(({ signal }) => (began.resolve(signal), new Response(new ReadableStream())));
   const response = await fetch(url);
   setFlagsFromString('--expose-gc');
@@ -53,7 +52,7 @@ it("a request's signal still aborts on client disconnect after garbage collectio
 
 it('keeps a connection with `Connection: close` open after an early response, until the upload has arrived', async () => {
   const listener = fetchListener(() => new Response('too large', { status: 413 }));
-  const served = deferred<ServerResponse>();
+  const served = Promise.withResolvers<ServerResponse>();
   const url = await serveListener((incoming, outgoing) => {
     served.resolve(outgoing);
     listener(incoming, outgoing);

@@ -5,7 +5,6 @@ import { createServer as createSecureServer, get } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.ts';
 import { Upload } from '../../../src/traffic/http/node/upload.ts';
 import { Authority } from '../../io/transport/certificates.ts';
@@ -87,7 +86,7 @@ it('`fetchListener` destroys the connection when the response body stream fails'
 });
 
 it("`fetchListener` does not abort the request's signal after a completed response", async () => {
-  const began = deferred<AbortSignal>();
+  const began = Promise.withResolvers<AbortSignal>();
   const url = await serve(({ signal }) => (began.resolve(signal), new Response()));
   await answerTo(url, 'GET / HTTP/1.0');
   expect((await began.promise).aborted).toBe(false);
@@ -95,7 +94,7 @@ it("`fetchListener` does not abort the request's signal after a completed respon
 
 it('`fetchListener` skips the handler if the client disconnected while middleware was running', async () => {
   const handler = vi.fn(echoUrl);
-  const passed = deferred();
+  const passed = Promise.withResolvers<void>();
   const url = await serveListener((incoming, outgoing) => {
     outgoing.once('close', () => passed.resolve(fetchListener(handler)(incoming, outgoing)));
     client.destroy();
@@ -255,7 +254,7 @@ describe('over HTTP/2', () => {
   it.each(['an error', 'no error', 'its signal', 'its session'])(
     'reading a request body fails when the client aborts the stream with %s',
     async (how) => {
-      const [began, caller] = [deferred<Request>(), new AbortController()];
+      const [began, caller] = [Promise.withResolvers<Request>(), new AbortController()];
       const stream = await post((request) => (began.resolve(request), new Promise(() => {})), {
         signal: caller.signal,
       });
@@ -302,7 +301,7 @@ it('`fetchListener` closes the connection when the request body cannot be draine
 
 it('`fetchListener` aborts and reports a response whose body fails while the client is not reading', async () => {
   const failure = new Error('no room');
-  const reported = deferred<unknown>();
+  const reported = Promise.withResolvers<unknown>();
   let body!: ReadableStreamDefaultController;
   const stream = new ReadableStream({ start: (controller) => (body = controller).enqueue(new Uint8Array(2 ** 25)) });
   const response = await fetch(await serve(() => new Response(stream), reported.resolve));

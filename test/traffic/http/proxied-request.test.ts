@@ -3,7 +3,6 @@ import type { IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { ProxyHost } from '../../../src/traffic/http/node/proxy-host.ts';
 import { spinUntil } from '../../support/until.ts';
 import { SmallServer } from '../health/node/small-server.ts';
@@ -102,7 +101,7 @@ describe('a proxy that closes', () => {
 
 it('no request is forwarded if the client disconnected while middleware was running', async () => {
   const bench = await ProxyFixture.inFrontOf(respondWith('a'));
-  const passed = deferred();
+  const passed = Promise.withResolvers<void>();
   bench.server.removeAllListeners('request').on('request', (request, response) => {
     response.destroy().once('close', () => passed.resolve(bench.proxy(request, response)));
   });
@@ -129,7 +128,7 @@ it.each([
 
 it('a canary keeps its share if it answers 404 at once, while the main server is busy and slower', async () => {
   const clock = new VirtualClock();
-  const held = deferred<() => void>();
+  const held = Promise.withResolvers<() => void>();
   const main = await SmallServer.http((request, response) => {
     if (request.url === '/held') return held.resolve(() => response.end());
     clock.advance(300);

@@ -6,13 +6,12 @@ import { ConnectionLimits } from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
 import { reverseProxy } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { listen, send, serveListener } from './serve-listener.ts';
 import { nextTurn } from '../../support/next-turn.ts';
 
 function busyFetch(queueTimeoutMs = 5000) {
   const clock = new VirtualClock();
-  const answer = deferred<Response>();
+  const answer = Promise.withResolvers<Response>();
   const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, queueTimeoutMs, clock });
   const api = balancedFetch({ servers: ['a.test'], balancer, clock, timeoutMs: 1000, fetch: () => answer.promise });
   return { api, answer, balancer, clock };

@@ -6,7 +6,6 @@ import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { Authority } from '../../io/transport/certificates.ts';
 import { answerTo, ProxyFixture, serveRaw } from './proxy-fixture.ts';
 import { upgrade } from './reverse-proxy-fixtures.ts';
@@ -18,7 +17,7 @@ describe.each(['h2c', 'websocket'])('an offer of %s that is not tunnelled', (pro
   const headers = { connection: 'Upgrade', upgrade: protocol };
 
   async function startDownload() {
-    const upstream = deferred<ServerResponse>();
+    const upstream = Promise.withResolvers<ServerResponse>();
     const bench = await ProxyFixture.inFrontOf(
       (_, response) => void response.write('a', () => upstream.resolve(response)),
     );
@@ -133,7 +132,7 @@ describe('a tunnel', () => {
 });
 
 it('an HTTP/1.0 client that sent an Upgrade header gets a reset if the response is truncated', async () => {
-  const upstream = deferred<ServerResponse>();
+  const upstream = Promise.withResolvers<ServerResponse>();
   const bench = await ProxyFixture.inFrontOf(
     (_, response) => void response.write('a', () => upstream.resolve(response)),
   );

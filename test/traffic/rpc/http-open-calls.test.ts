@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { logging } from 'quorate/rpc';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { CallLimit } from '../../../src/traffic/rpc/http/serving.ts';
 import { nextTurn } from '../../support/next-turn.ts';
 import { messages, openBody, scene, streamOf } from './connect/scene.ts';
@@ -38,7 +37,7 @@ describe.each([
   });
 
   it('refuses calls beyond `maxCalls` until handlers finish, even if their callers disconnect', async () => {
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const caller = new AbortController();
     const { send } = scene({ one: () => promise }, { maxCalls: 3 }, { log() {} });
     const call = async (init?: RequestInit) =>

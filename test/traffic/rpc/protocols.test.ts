@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { IncomingMessage } from 'node:http';
 import { describe, expect, it } from 'vitest';
 import { resetWarnings } from '../../../src/base/core/report.ts';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { answerMetadata, RequestError, setCookie, type CallContext } from '../../../src/entries/rpc.ts';
 import { until } from '../../support/until.ts';
 import { scene, type EchoHandlers } from './connect/scene.ts';
@@ -51,7 +50,7 @@ describe.each(Object.entries(protocols))('%s', (name, open) => {
     });
 
     it.runIf(hasClient)('gives the handler no buffered item after the caller has cancelled', async () => {
-      const [stop, next] = [new AbortController(), deferred<unknown>()];
+      const [stop, next] = [new AbortController(), Promise.withResolvers<unknown>()];
       const { client } = await serve({
         async up(items, context) {
           const iterator = items[Symbol.asyncIterator]();
@@ -203,7 +202,7 @@ describe.each(Object.entries(protocols))('%s', (name, open) => {
 
   describe('limits', () => {
     it('refuses a call beyond `maxCalls`', async () => {
-      const [started, finish] = [deferred(), deferred<unknown>()];
+      const [started, finish] = [Promise.withResolvers<void>(), Promise.withResolvers<unknown>()];
       const { client } = await serve({ one: () => (started.resolve(), finish.promise) }, { maxCalls: 1 });
       const first = client.one(1);
       await started.promise;

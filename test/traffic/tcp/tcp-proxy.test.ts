@@ -7,7 +7,6 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { NginxIpHash, parseProxyHeader, RoundRobin } from 'quorate/balancer';
 import { ConnectionLimits } from 'quorate/balancer/layers';
 import type { TcpProxyOptions } from 'quorate/balancer/node';
-import { deferred } from '../../../src/base/waiting/index.ts';
 import { hasIpv6 } from '../../io/transport/ipv6.ts';
 import { dial, startListener, sendByte, startProxy, readToEnd, refusingAddress, tunnel } from './loopback.ts';
 
@@ -33,7 +32,7 @@ async function startNamedServer(): Promise<string> {
 /** Starts a proxy whose server list arrives only when `release` is called. */
 async function proxyAwaitingServers() {
   const back = await startListener();
-  const listed = deferred();
+  const listed = Promise.withResolvers<void>();
   async function* servers(): AsyncGenerator<string[]> {
     await listed.promise;
     yield [back.address];

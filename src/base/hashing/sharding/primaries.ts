@@ -1,4 +1,3 @@
-import { groupBy } from '../../collections/grouped.ts';
 import { FlowNetwork } from './flow.ts';
 import type { Shard } from './shard-map.ts';
 
@@ -11,7 +10,7 @@ import type { Shard } from './shard-map.ts';
  */
 export function withEvenPrimaries(current: readonly Shard[], planned: readonly Shard[]): string[][] {
   const replicas = planned.flatMap(({ nodes }) => nodes);
-  const replicasByNode = groupBy(replicas, (node) => node);
+  const replicasByNode = Map.groupBy(replicas, (node) => node);
   const firstNodeVertex = 2 + planned.length;
   const network = new FlowNetwork(
     firstNodeVertex + replicasByNode.size,

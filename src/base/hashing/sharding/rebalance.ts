@@ -3,7 +3,6 @@
  * weights and zones, then finds the placement with the fewest copies as a minimum-cost flow. In the flow network,
  * vertex 0 is the source and vertex 1 the sink.
  */
-import { groupBy } from '../../collections/grouped.ts';
 import { greatestCommonDivisor, sum } from '../../core/arithmetic.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
 import { checkBoolean, checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../../core/options.ts';
@@ -283,7 +282,7 @@ class PlacementSolver {
 }
 
 function zonesOf(nodes: readonly TargetNode[], replicas: number): Zone[] {
-  const members = [...groupBy(nodes.keys(), (nodeIndex) => nodes[nodeIndex]!.zone).values()];
+  const members = [...Map.groupBy(nodes.keys(), (nodeIndex) => nodes[nodeIndex]!.zone).values()];
   const sizes = members.map((inZone) => inZone.length);
   const limits = zoneLimits(replicas, sizes);
   return members.map((inZone, i) => ({ nodeIndexes: inZone, ...limits[i]! }));
@@ -418,7 +417,7 @@ function sampleCandidates({ holders, zones, shares, replicas }: PlacementInput, 
     // Offer the node to evenly spaced shards, with a different start for each node.
     for (let i = 0; i < count; i++) chosen[(nodeIndex + Math.floor((i * shards) / count)) % shards]!.add(nodeIndex);
   });
-  return chosen.map((nodeIndexes) => groupBy(nodeIndexes, (nodeIndex) => zoneOf[nodeIndex]!));
+  return chosen.map((nodeIndexes) => Map.groupBy(nodeIndexes, (nodeIndex) => zoneOf[nodeIndex]!));
 }
 
 /**

@@ -1,4 +1,3 @@
-import { groupBy } from '../../collections/grouped.ts';
 import { sum } from '../../core/arithmetic.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
 import { checkList, checkNumber, checkOptionKeysLite } from '../../core/options.ts';
@@ -98,7 +97,7 @@ export class Rebalancer {
     this.#map = reorderings.length === 0 ? map : map.move(reorderings);
     this.#finishedCount = reorderings.length;
     const additions = moves.filter(({ to }) => to !== null);
-    for (const [id, { length: missingReplicas }] of groupBy(additions, ({ shard }) => shard)) {
+    for (const [id, { length: missingReplicas }] of Map.groupBy(additions, ({ shard }) => shard)) {
       const fitsAllReplicas = map.shard(id)!.nodes.length + missingReplicas <= MAX_REPLICAS;
       this.#incompleteShards.set(id, { missingReplicas, isAbandoned: false, fitsAllReplicas, deferredRemovals: [] });
     }

@@ -3,7 +3,6 @@
  * journal as a whole.
  */
 import type { JournalRecord } from '../../../base/core/journal.ts';
-import { deferred } from '../../../base/waiting/index.ts';
 import type { GroupState } from './group-state.ts';
 import { addToRanges, protectionOfRecord } from './protection.ts';
 import { encodeFrame, frameSize } from './record-format.ts';
@@ -31,7 +30,7 @@ export class Batch {
   #buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   #frames: Frame[] = [];
   /** Resolves when the batch is durable; all appends that joined it share it. Replaced by {@link Batch.reset}. */
-  finished = deferred();
+  finished = Promise.withResolvers<void>();
 
   /** The position after the last frame. */
   get end(): number {
@@ -55,7 +54,7 @@ export class Batch {
     this.continuesAppend = continues;
     this.length = 0;
     this.#frames = [];
-    this.finished = deferred();
+    this.finished = Promise.withResolvers<void>();
     // An append that spans several batches awaits only the last batch, so this promise may have no other handler.
     this.finished.promise.catch(() => undefined);
     if (this.#buffer.length > MAX_RETAINED_BYTES) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);

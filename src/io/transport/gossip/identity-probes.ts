@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { systemClock } from '../../../base/core/system.ts';
-import { backOffMs, deferred, waitAtMost, type Deferred } from '../../../base/waiting/index.ts';
+import { backOffMs, waitAtMost } from '../../../base/waiting/index.ts';
 import type { Endpoint, Target } from '../udp/target.ts';
 
 const NONCE_BYTES = 8;
@@ -20,7 +20,7 @@ const BACK_OFF = { backoffMs: 100, maxBackoffMs: 1000 };
 export class IdentityProbes {
   readonly #localId: NodeId;
   readonly #send: (to: Endpoint, body: Uint8Array) => void;
-  readonly #pending = new Map<string, Deferred<NodeId>>();
+  readonly #pending = new Map<string, PromiseWithResolvers<NodeId>>();
 
   /** @param send - sends a question with the given body */
   constructor(localId: NodeId, send: (to: Endpoint, body: Uint8Array) => void) {
@@ -39,7 +39,7 @@ export class IdentityProbes {
       if (to !== null) this.#send(to, body);
       cancel = systemClock.after(backOffMs(BACK_OFF, attempt), () => sendProbe(attempt + 1));
     };
-    const probe = deferred<NodeId>();
+    const probe = Promise.withResolvers<NodeId>();
     this.#pending.set(key, probe);
     try {
       sendProbe(1);

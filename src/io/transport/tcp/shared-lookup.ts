@@ -9,7 +9,6 @@ import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { shared } from '../../../base/core/copies.ts';
 import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
-import { deferred, type Deferred } from '../../../base/waiting/index.ts';
 
 /** A lookup that takes this long to fail makes its name suspect. */
 const SLOW_FAILURE_MS = 250;
@@ -41,12 +40,12 @@ const { queued, running, deadNames } = shared('lookups', {
 /** The lookups of one transport. All callers that wait for the same host share one lookup. */
 export class SharedLookups<Result> {
   isOpen = true;
-  readonly #callers = new Map<string, Deferred<Result>[]>();
+  readonly #callers = new Map<string, PromiseWithResolvers<Result>[]>();
 
   /** Resolves to the result of `start`, or of the pending lookup of this host. @throws ClosedError after `close` */
   lookUp(host: string, start: () => Promise<Result>): Promise<Result> {
     if (!this.isOpen) return Promise.reject(new ClosedError('the transport'));
-    const caller = deferred<Result>();
+    const caller = Promise.withResolvers<Result>();
     const callers = this.#callers.get(host);
     if (callers !== undefined) {
       if (callers.push(caller) > MAX_ENTRIES) callers.shift()!.reject(overloadedError(host));
@@ -80,7 +79,7 @@ export class SharedLookups<Result> {
     }
   }
 
-  #takeCallers(host: string): Deferred<Result>[] {
+  #takeCallers(host: string): PromiseWithResolvers<Result>[] {
     const callers = this.#callers.get(host) ?? [];
     this.#callers.delete(host);
     return callers;

@@ -11,13 +11,11 @@ import { checkLiveList } from '../../../base/core/options.ts';
 import { systemClock, systemRandom } from '../../../base/core/system.ts';
 import {
   backOffMs,
-  deferred,
   sleepInBackground,
   waitAtMost,
   WakeablePause,
   withAnySignal,
   withTimeout,
-  type Deferred,
 } from '../../../base/waiting/index.ts';
 import type { GossipTransport } from '../../../io/transport/gossip/transport.ts';
 import { joinProgressOf } from '../join-progress.ts';
@@ -80,7 +78,7 @@ export class Seeds {
   readonly #transport: Pick<GossipTransport, 'id' | 'identify' | 'resolverOf'>;
   readonly #platform: Platform;
   readonly #statuses = new Map<string, SeedStatus>();
-  readonly #waiters = new Set<Deferred<true>>();
+  readonly #waiters = new Set<PromiseWithResolvers<true>>();
   /**
    * Whether `ready` was called. If so, the program learns of unreachable seeds from that call, and no error is reported
    * in the background.
@@ -125,7 +123,7 @@ export class Seeds {
     const { ended } = this.#membership;
     ended.throwIfAborted();
     this.#wasReadyCalled = true;
-    const answer = deferred<true>();
+    const answer = Promise.withResolvers<true>();
     this.#waiters.add(answer);
     this.#settleWaiters();
     try {
@@ -251,7 +249,7 @@ export class Seeds {
     const known = new Set(living.map(({ address }) => address));
     const addresses = records.filter((address) => !known.has(address));
     while (addresses.length > MAX_RECORDS) addresses.splice(Math.floor(this.#platform.random() * addresses.length), 1);
-    const firstOtherProcess = deferred<SeedProcess | undefined>();
+    const firstOtherProcess = Promise.withResolvers<SeedProcess | undefined>();
     const answers = addresses.map(async (address) => {
       const found = await this.#identify(address, 2 * PROBE_MS);
       if (found.name !== this.#transport.id && !(hasJoined && this.#isLivePeer(found.name)))

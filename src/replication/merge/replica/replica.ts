@@ -6,7 +6,7 @@ import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { seedRandom } from '../../../base/core/random.ts';
 import type { DropReason } from '../../../base/core/transport.ts';
-import { checkSignal, deferred, holdProcessUntil, withTimeout, type Deferred } from '../../../base/waiting/index.ts';
+import { checkSignal, holdProcessUntil, withTimeout } from '../../../base/waiting/index.ts';
 import { decodeBlocks } from '../../../io/driver/blocks.ts';
 import { ChannelDriver } from '../../../io/driver/channel-driver.ts';
 import { reporter, createWarnOnce, type Report } from '../../../base/core/report.ts';
@@ -114,7 +114,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #forgottenRuns: ForgottenRuns;
   readonly #checkClock: (() => unknown) | undefined;
   readonly #listeners: ChangeListeners;
-  #flushes: Deferred[] = [];
+  #flushes: PromiseWithResolvers<void>[] = [];
   /** Peers to which a change could not be sent, and which have not fetched changes since. */
   readonly #laggingPeers = new Set<NodeId>();
   #isClosing = false;
@@ -284,7 +284,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
    */
   async flush(): Promise<void> {
     this.#driver.requireOpen();
-    const flushed = deferred();
+    const flushed = Promise.withResolvers<void>();
     this.#flushes.push(flushed);
     this.#driver.command({ type: 'flush' });
     await holdProcessUntil(this.#options.clock, flushed.promise);

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { ClosedError, isQuorateError, MalformedError, TimeoutError } from '../../../base/core/errors.ts';
 import type { CheckpointPiece } from '../../../base/core/journal.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.ts';
+import { waitAtMost } from '../../../base/waiting/timeout.ts';
 import type { Requests } from '../../../io/requests/request.ts';
 import {
   hasBulkCapacity,
@@ -32,7 +32,7 @@ export interface DownloadOptions {
   readonly leader: () => NodeId | null;
 }
 
-interface RequestedChunk extends Deferred<CheckpointPiece | null> {
+interface RequestedChunk extends PromiseWithResolvers<CheckpointPiece | null> {
   /** Aborted once the chunk has arrived or is not needed, which cancels its other requests. */
   readonly signal: AbortSignal;
 }
@@ -119,7 +119,7 @@ export class CheckpointDownload {
 }
 
 function newRequestedChunk(): RequestedChunk {
-  const [chunk, controller] = [deferred<CheckpointPiece | null>(), new AbortController()];
+  const [chunk, controller] = [Promise.withResolvers<CheckpointPiece | null>(), new AbortController()];
   void Promise.allSettled([chunk.promise]).then(() => controller.abort());
   return { ...chunk, signal: controller.signal };
 }

@@ -1,5 +1,5 @@
 import { isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
-import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/index.ts';
+import { unlessAborted } from '../../../base/waiting/index.ts';
 import { unavailableError } from '../../../io/client/errors.ts';
 
 /** The maximum number of queued requests per limiter. */
@@ -11,7 +11,7 @@ export const MAX_QUEUED = 10_000;
  * otherwise wait far longer than the timeout.
  */
 export class RequestLimiter {
-  readonly #queue = new Set<Deferred<void>>();
+  readonly #queue = new Set<PromiseWithResolvers<void>>();
   #freeSlots: number;
 
   constructor(concurrency: number) {
@@ -39,7 +39,7 @@ export class RequestLimiter {
   async #waitForSlot(signal: AbortSignal | undefined): Promise<void> {
     signal?.throwIfAborted();
     if (this.#queue.size >= MAX_QUEUED) throw new OverloadedError('the queue of calls to Consul', MAX_QUEUED);
-    const waiter = deferred();
+    const waiter = Promise.withResolvers<void>();
     this.#queue.add(waiter);
     try {
       await unlessAborted(waiter.promise, signal);

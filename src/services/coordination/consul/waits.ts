@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { deferred, sleepInBackground, unlessAborted, type Deferred } from '../../../base/waiting/index.ts';
+import { sleepInBackground, unlessAborted } from '../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../io/requests/traced.ts';
 import type { Entry } from '../entry.ts';
 import type { Listing } from '../store.ts';
@@ -18,7 +18,7 @@ const ROUND_DELAY_MS = 200;
 const REQUEST_DELAY_MS = 50;
 
 /** A wait that is served by polling instead of a blocking query. */
-interface PolledWait extends Deferred<void> {
+interface PolledWait extends PromiseWithResolvers<void> {
   readonly prefix: string;
   /** Decides from the current entries under the prefix whether the wait is done. */
   readonly isDone: (entries: readonly Entry[]) => boolean;
@@ -85,7 +85,7 @@ export class ChangeWaiter {
   }
 
   async #poll(prefix: string, signal: AbortSignal, isDone: PolledWait['isDone']): Promise<void> {
-    const wait = { ...deferred(), prefix, isDone };
+    const wait = { ...Promise.withResolvers<void>(), prefix, isDone };
     this.#polled.add(wait);
     if (!this.#isPolling) void outsideTrace(() => this.#pollAll());
     try {

@@ -3,7 +3,7 @@ import type { NatsConnection, ServerInfo, Status } from '@nats-io/transport-node
 import type { Clock } from '../../../base/core/clock.ts';
 import { isQuorateError, type Outcome } from '../../../base/core/errors.ts';
 import type { Report } from '../../../base/core/report.ts';
-import { deferred, onAbort, unlessAborted } from '../../../base/waiting/index.ts';
+import { onAbort, unlessAborted } from '../../../base/waiting/index.ts';
 import { unavailableError } from '../../../io/client/errors.ts';
 import { closeConnection } from './dial.ts';
 import { hadNoResponders, isJetStreamError, storeError } from './errors.ts';
@@ -38,7 +38,7 @@ export class NatsLink {
   /** Aborts when the connection drops. */
   #disconnected = new AbortController();
   #isConnected = true;
-  #reconnected = deferred();
+  #reconnected = Promise.withResolvers<void>();
   /** Why the last reconnect attempt was rejected. */
   #reconnectError: Error | null = null;
   /** How many requests have succeeded. */
@@ -72,7 +72,7 @@ export class NatsLink {
     if (status.type === 'error') this.#onError(status.error);
     if (status.type === 'disconnect' && this.#isConnected) {
       this.#isConnected = false;
-      this.#reconnected = deferred();
+      this.#reconnected = Promise.withResolvers<void>();
       this.#disconnected.abort(storeError(new Error('the connection was cut'), 'unknown'));
     }
     if (status.type === 'reconnect') {

@@ -1,5 +1,5 @@
 import { toBase64 } from '../../../base/core/binary-text.ts';
-import { Batch, deferred } from '../../../base/waiting/index.ts';
+import { Batch } from '../../../base/waiting/index.ts';
 import { markPrepared } from '../../../io/sql/prepared.ts';
 import type { PutConditions } from '../engine.ts';
 import type { KeyRange } from '../key-range.ts';
@@ -48,7 +48,7 @@ export class WriteBatcher {
    */
   run(write: KeyWrite, callerSignal: AbortSignal | undefined): Promise<PostgresRow> {
     return this.#tables.calls.run(callerSignal, (signal) => {
-      const result = deferred<PostgresRow>();
+      const result = Promise.withResolvers<PostgresRow>();
       void this.#batch.add({ write, signal, result });
       return result.promise;
     });

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError } from '../../../base/core/errors.ts';
 import { createAsyncStorage, hasSlowAsyncStorage } from '../../../base/core/system.ts';
 import { currentFrames, newFrameName, runInFrame } from '../../../base/waiting/call-frames.ts';
-import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.ts';
+import { waitAtMost } from '../../../base/waiting/timeout.ts';
 import { CLOSE_MS } from '../../../base/waiting/work.ts';
 
 /**
@@ -21,7 +21,7 @@ interface HeldLock {
 interface Holder {
   readonly lock: HeldLock;
   /** Resolved when the store need not wait for the function any longer. */
-  readonly ended: Deferred;
+  readonly ended: PromiseWithResolvers<void>;
   /** Whether the function is closing the store, which therefore does not wait for it. */
   isExempt: boolean;
   /** Whether the function was admitted to a closing store only because a leader may have started it. */
@@ -97,7 +97,7 @@ export class LockHolders {
     if (this.refusesCaller) throw new ClosedError('the store');
     const isTolerated = this.#isDraining && this.#callingHolders().length === 0;
     const watches = isLeader ? new Set<AbortController>() : undefined;
-    const holder = { lock, ended: deferred(), isExempt: false, isTolerated, watches };
+    const holder = { lock, ended: Promise.withResolvers<void>(), isExempt: false, isTolerated, watches };
     this.#holders.add(holder);
     const frame = isLeader && hasSlowAsyncStorage() ? newFrameName() : undefined;
     if (frame !== undefined) this.#leaders.set(frame, holder);

@@ -4,7 +4,6 @@ import { asInterruption, throwIfInterrupted } from '../../../base/core/interrupt
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import type { LogOptions, Report } from '../../../base/core/report.ts';
 import {
-  deferred,
   linkAbort,
   onAbort,
   sleepInBackground,
@@ -44,7 +43,7 @@ export class Registration implements AsyncDisposable {
   readonly #options: RegistrationOptions;
   readonly #shutdown = new AbortController();
   /** Resolves when the instance or its stored state changes. */
-  #nextChange = deferred();
+  #nextChange = Promise.withResolvers<void>();
   #instance: RegisteredInstance;
   /** The instance as last written, or `null` if it is not in the store. */
   #writtenInstance: RegisteredInstance | null = null;
@@ -139,7 +138,7 @@ export class Registration implements AsyncDisposable {
 
   #notifyChange(): void {
     this.#nextChange.resolve();
-    this.#nextChange = deferred();
+    this.#nextChange = Promise.withResolvers<void>();
   }
 
   /** Rewrites the instance whenever it changes or the session is lost. */

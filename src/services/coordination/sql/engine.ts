@@ -2,7 +2,7 @@ import { toBase64 } from '../../../base/core/binary-text.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { isError } from '../../../base/core/reason.ts';
 import type { Report } from '../../../base/core/report.ts';
-import { Batch, deferred } from '../../../base/waiting/index.ts';
+import { Batch } from '../../../base/waiting/index.ts';
 import { EngineCalls } from '../../../io/client/engine-calls.ts';
 import { TableAccess, type Connections } from '../../../io/sql/table-access.ts';
 import { sql } from '../../../io/sql/template.ts';
@@ -124,7 +124,7 @@ export class SqlStoreEngine implements StoreEngine {
   /** Resolves with the revision of the change. */
   #changeSession(callerSignal: AbortSignal | undefined, apply: SessionChange['apply']): Promise<string> {
     return this.#calls.run(callerSignal, (signal) => {
-      const result = deferred<string>();
+      const result = Promise.withResolvers<string>();
       void this.#sessionChanges.add({ apply, signal, result });
       return result.promise;
     });
@@ -183,7 +183,7 @@ export class SqlStoreEngine implements StoreEngine {
 
   #list(range: KeyRange, limit: number, callerSignal?: AbortSignal): Promise<Listing> {
     return this.#calls.run(callerSignal, (signal) => {
-      const result = deferred<Listing>();
+      const result = Promise.withResolvers<Listing>();
       void this.#reads.add({ range, limit, signal, result });
       return result.promise;
     });
@@ -219,7 +219,7 @@ export class SqlStoreEngine implements StoreEngine {
     callerSignal?: AbortSignal,
   ): Promise<bigint | null> {
     const written = await this.#calls.run(callerSignal, (signal) => {
-      const result = deferred<SqlWriteResult>();
+      const result = Promise.withResolvers<SqlWriteResult>();
       void this.#writes.add({ key, base64, conditions, signal, result });
       return result.promise;
     });

@@ -1,13 +1,13 @@
 import type { Cancel } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { onAbort, unlessAborted, type Deferred } from '../../../base/waiting/index.ts';
+import { onAbort, unlessAborted } from '../../../base/waiting/index.ts';
 import { markAsMaintenance, isMaintenance } from '../../../io/client/engine-calls.ts';
 import { isPermanent } from '../../../io/sql/errors.ts';
 
 /** A call that is waiting to be batched. */
 export interface BatchedCall<Result> {
   readonly signal: AbortSignal;
-  readonly result: Deferred<Result>;
+  readonly result: PromiseWithResolvers<Result>;
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
 import { checkClock } from '../../../base/core/system.ts';
-import { deferred, unlessAborted } from '../../../base/waiting/index.ts';
+import { unlessAborted } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { unwrapResult } from '../../../replication/state/call-result.ts';
 import type { Calls } from '../../../replication/state/define.ts';
@@ -31,7 +31,7 @@ export class MemoryAccess implements JobsAccess {
   readonly store: Store;
   readonly #clock: Clock;
   readonly #calls: Record<string, (...args: unknown[]) => Promise<unknown>> = {};
-  #changed = deferred();
+  #changed = Promise.withResolvers<void>();
   #index = 0;
   #time = 0;
 
@@ -67,7 +67,7 @@ export class MemoryAccess implements JobsAccess {
     const result = this.store.run({ name, args }, ++this.#index, time);
     changes.keep();
     this.#changed.resolve();
-    this.#changed = deferred();
+    this.#changed = Promise.withResolvers<void>();
     return unwrapResult(result);
   }
 

@@ -4,7 +4,7 @@
  */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { backOffMs, deferred, sleepInBackground, WakeablePause, type Deferred } from '../../../base/waiting/index.ts';
+import { backOffMs, sleepInBackground, WakeablePause } from '../../../base/waiting/index.ts';
 import { findDamage, type FrameRange, type ReadFile, type RecordFile } from '../../../io/driver/record-files.ts';
 import type { MemberProblem } from '../../../replication/log/problems.ts';
 import { BACK_OFF } from '../../engine-client/link.ts';
@@ -48,7 +48,7 @@ export class Repairs {
   readonly #state: () => StreamsState;
   readonly #damage = new Map<string, Damage>();
   readonly #wakeUp: WakeablePause;
-  #nextRound: Deferred<FetchRound> | undefined;
+  #nextRound: PromiseWithResolvers<FetchRound> | undefined;
   #nextRelay = 0;
   #isRunning = false;
 
@@ -105,7 +105,7 @@ export class Repairs {
   /** Resolves after a repair round that starts after this call. Rejects on a disk error. */
   round(): Promise<FetchRound> {
     this.#sources.signal.throwIfAborted();
-    const { promise } = (this.#nextRound ??= deferred<FetchRound>());
+    const { promise } = (this.#nextRound ??= Promise.withResolvers<FetchRound>());
     this.#wake();
     return promise;
   }

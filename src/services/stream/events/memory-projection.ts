@@ -3,7 +3,7 @@ import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core
 import { checkSync } from '../../../base/core/callback-results.ts';
 import { reporter, createWarnOnce, type WarnOnce, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import type { StandardSchema } from '../../../base/core/standard-schema.ts';
-import { checkSignal, deferred, unlessAborted, withAnySignal } from '../../../base/waiting/index.ts';
+import { checkSignal, unlessAborted, withAnySignal } from '../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../io/requests/traced.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { Cursor, type PartitionPage } from '../cursor.ts';
@@ -79,7 +79,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
   #state: State;
   #failure: { readonly error: unknown } | undefined;
   /** Resolves after the next page is applied. */
-  #pageApplied = deferred();
+  #pageApplied = Promise.withResolvers<void>();
 
   /** @internal */
   constructor(
@@ -170,7 +170,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
     for (const record of records) this.#state = checkEvolved(evolve(this.#state, record.data, record));
     this.#offsets.set(partition, next);
     this.#pageApplied.resolve();
-    this.#pageApplied = deferred();
+    this.#pageApplied = Promise.withResolvers<void>();
   }
 
   #waitUntil(call: string, target: From, options: GroupWaitOptions, defaultTimeoutMs: number): Promise<State> {

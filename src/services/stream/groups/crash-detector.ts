@@ -1,7 +1,7 @@
 /** Detects a poison record: one that crashes the consumer process that handles it. */
 import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
-import { deferred, unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
+import { unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
 import type { RecordPage } from '../engine.ts';
 import type { StreamLink } from '../log.ts';
 import type { CommitMetadata } from './offset-committer.ts';
@@ -114,7 +114,7 @@ export class CrashDetector {
    */
   async watch<Result>(offset: number, releasing: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
     const link = this.#link;
-    const ended = deferred();
+    const ended = Promise.withResolvers<void>();
     const previous = attemptQueues.get(link) ?? Promise.resolve();
     attemptQueues.set(
       link,

@@ -1,5 +1,5 @@
 import { LinkedMap } from '../../../base/collections/linked-map.ts';
-import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/index.ts';
+import { unlessAborted } from '../../../base/waiting/index.ts';
 import { MAX_PAGE_BYTES, type StoredRecord } from '../engine.ts';
 
 /** A consumer's limits on concurrent page reads, and on the approximate memory of its unfinished pages. */
@@ -15,7 +15,7 @@ const RECORD_OVERHEAD_BYTES = 1024;
  */
 export class ReadLimiter {
   readonly #isBusy: () => boolean;
-  readonly #queue = new LinkedMap<Deferred, Deferred>();
+  readonly #queue = new LinkedMap<PromiseWithResolvers<void>, PromiseWithResolvers<void>>();
   #activeReads = 0;
   #pendingBytes = 0;
 
@@ -26,7 +26,7 @@ export class ReadLimiter {
 
   /** Calls `read` once there is capacity. @throws the error of `read`; the signal's abort reason */
   async schedule<Page>(signal: AbortSignal, read: () => Promise<Page>): Promise<Page> {
-    const permit = deferred();
+    const permit = Promise.withResolvers<void>();
     this.#queue.set(permit, permit);
     this.admit();
     try {

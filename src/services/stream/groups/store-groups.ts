@@ -5,7 +5,7 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
 import { asInterruption } from '../../../base/core/interruption.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
-import { deferred, linkAbort, onAbort, retryForever, withTimeout } from '../../../base/waiting/index.ts';
+import { linkAbort, onAbort, retryForever, withTimeout } from '../../../base/waiting/index.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { notHeldError } from '../../coordination/errors.ts';
@@ -328,7 +328,7 @@ class GroupMembership {
 }
 
 function untilAborted(signal: AbortSignal): Promise<void> {
-  const { promise, resolve } = deferred();
+  const { promise, resolve } = Promise.withResolvers<void>();
   if (signal.aborted) resolve();
   else onAbort(signal, resolve);
   return promise;

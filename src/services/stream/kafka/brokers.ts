@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../base/core/clock.ts';
 import { ClosedError } from '../../../base/core/errors.ts';
-import { after, deferred, waitAtMost } from '../../../base/waiting/index.ts';
+import { after, waitAtMost } from '../../../base/waiting/index.ts';
 import { unavailableError } from '../../../io/client/errors.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
 import { BrokerLink, type Address, type BrokerFactory } from './broker-link.ts';
@@ -124,7 +124,7 @@ export class Brokers implements Cluster {
   /** The first metadata, or else the errors of the brokers that answered in time. */
   async #firstAnswerOf(requests: readonly Promise<Metadata>[]): Promise<Metadata | unknown[]> {
     const failures: unknown[] = [];
-    const answered = deferred<unknown>();
+    const answered = Promise.withResolvers<unknown>();
     for (const request of requests)
       request.catch((error: unknown) => {
         failures.push(error);

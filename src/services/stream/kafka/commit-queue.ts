@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { deferred, soon, WakeablePause, type Deferred } from '../../../base/waiting/index.ts';
+import { soon, WakeablePause } from '../../../base/waiting/index.ts';
 import type { OffsetCommit } from './commits.ts';
 
 /** The time between two requests that only store progress, in milliseconds. */
@@ -12,7 +12,7 @@ export class CommitQueue {
   readonly #pause: WakeablePause;
   /** The offset of each partition's last commit. */
   readonly #offsets = new Map<number, string>();
-  #next: { readonly commits: Map<number, OffsetCommit>; readonly sent: Deferred<unknown> } | undefined;
+  #next: { readonly commits: Map<number, OffsetCommit>; readonly sent: PromiseWithResolvers<unknown> } | undefined;
   #isSending = false;
 
   constructor(clock: Clock, send: (commits: OffsetCommit[]) => Promise<unknown>) {
@@ -23,7 +23,10 @@ export class CommitQueue {
 
   async add(commit: OffsetCommit): Promise<void> {
     const { partition, offset } = commit;
-    const { commits, sent } = (this.#next ??= { commits: new Map<number, OffsetCommit>(), sent: deferred<unknown>() });
+    const { commits, sent } = (this.#next ??= {
+      commits: new Map<number, OffsetCommit>(),
+      sent: Promise.withResolvers<unknown>(),
+    });
     commits.set(partition, commit);
     // Handlers wait for commits that store no progress, such as a new fencing token.
     if ((this.#offsets.get(partition) ?? offset) === offset) this.#pause.wake();

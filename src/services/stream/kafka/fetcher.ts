@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { deferred, exponentialMs, unlessAborted, WakeablePause } from '../../../base/waiting/index.ts';
+import { exponentialMs, unlessAborted, WakeablePause } from '../../../base/waiting/index.ts';
 import { MAX_PAGE_BYTES } from '../engine.ts';
 import type { Broker, FetchedPartition } from './cluster.ts';
 import { findKafkaError } from './errors.ts';
@@ -41,7 +41,7 @@ export class Fetcher {
 
   /** Waits for an answer with at least one message, or without any if compaction has emptied the batch at `from`. */
   fetch(topic: string, partition: number, from: number, signal: AbortSignal | undefined): Promise<FetchedPartition> {
-    const { promise, resolve, reject } = deferred<FetchedPartition>();
+    const { promise, resolve, reject } = Promise.withResolvers<FetchedPartition>();
     const read = { topic, partition, from, resolve, reject };
     this.#reads.add(read);
     this.#idleRounds = 0;

@@ -5,7 +5,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { deferred, exponentialMs, KeyedMutex, soon, type Deferred } from '../../../base/waiting/index.ts';
+import { exponentialMs, KeyedMutex, soon } from '../../../base/waiting/index.ts';
 import { unavailableError, UnconfirmedError } from '../../../io/client/errors.ts';
 import { MAX_PARTITIONS, MAX_STREAMS, type Append } from '../engine.ts';
 import { nextRequest, type Answers, type Delivery } from './answers.ts';
@@ -74,7 +74,7 @@ export class Producer {
   /** The requests that still take batches. */
   readonly #requests = new Map<
     string,
-    { readonly batches: Batch[]; readonly offsets: Deferred<Map<number, number>> }
+    { readonly batches: Batch[]; readonly offsets: PromiseWithResolvers<Map<number, number>> }
   >();
   #identity: Identity | undefined;
   #identifying: Promise<void> | undefined;
@@ -196,7 +196,7 @@ export class Producer {
     batch.triedAt = this.#parts.clock.now();
     if (batch.sends++ > 0) return this.#produce(nodeId, [batch]);
     const key = `${nodeId} ${batch.topic} ${batch.identity.producerId} ${batch.identity.producerEpoch}`;
-    const request = this.#requests.get(key) ?? { batches: [], offsets: deferred<Map<number, number>>() };
+    const request = this.#requests.get(key) ?? { batches: [], offsets: Promise.withResolvers<Map<number, number>>() };
     this.#requests.set(key, request);
     if (request.batches.push(batch) === 1)
       soon(this.#parts.clock, () => {

@@ -1,7 +1,7 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
 import type { Clock } from '../../../base/core/clock.ts';
 import { QuorateError, type Outcome } from '../../../base/core/errors.ts';
-import { deferred, unlessAborted, withTimeout } from '../../../base/waiting/index.ts';
+import { unlessAborted, withTimeout } from '../../../base/waiting/index.ts';
 import { EngineCalls } from '../../../io/client/engine-calls.ts';
 import type { ServerSettings } from '../../../io/client/settings.ts';
 import type { OpenLink } from '../../coordination/nats/connect.ts';
@@ -105,7 +105,7 @@ export class Server {
     signal: AbortSignal,
   ): Promise<readonly Message[]> {
     const messages: Message[] = [];
-    const { promise, resolve, reject } = deferred();
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
     const reply = this.open.createInbox();
     const subscription = connection.subscribe(reply, {
       callback(error, message) {

@@ -1,4 +1,4 @@
-import { Batch, deferred, sleep, unlessAborted } from '../../../base/waiting/index.ts';
+import { Batch, sleep, unlessAborted } from '../../../base/waiting/index.ts';
 import type { TableAccess } from '../../../io/sql/table-access.ts';
 import type { Append, StreamInfo } from '../engine.ts';
 import { pathsOf } from './append.ts';
@@ -57,7 +57,7 @@ export class LockedKeys {
   async untilFree(stream: StreamInfo, append: Append, signal: AbortSignal): Promise<void> {
     for (;;) {
       await sleep(this.#access.database.clock, POLL_MS, signal);
-      const { promise, resolve, reject } = deferred<boolean>();
+      const { promise, resolve, reject } = Promise.withResolvers<boolean>();
       void this.#checkQueue.add(() => this.#areFree(pathsOf(stream, append), signal).then(resolve, reject));
       if (await unlessAborted(promise, signal)) return;
     }

@@ -1,6 +1,5 @@
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { deferred } from '../../../base/waiting/index.ts';
 import type { Query } from '../../../io/sql/query.ts';
 import type { LocalStore, NewTransaction, TransactionRecord } from '../store/store.ts';
 
@@ -11,7 +10,7 @@ import type { LocalStore, NewTransaction, TransactionRecord } from '../store/sto
 export class DeferredCreation {
   readonly #transaction: NewTransaction;
   readonly #store: LocalStore;
-  readonly #stored = deferred<TransactionRecord | null>();
+  readonly #stored = Promise.withResolvers<TransactionRecord | null>();
   /** Resolves with `null` once the transaction is stored, or with the existing record if its id was taken. */
   readonly stored = this.#stored.promise;
   /** Whether this process owns the transaction; `null` while unknown. */

@@ -2,7 +2,7 @@
  * Compensates failed steps while their saga continues. A compensation that waited for the end of the saga could undo a
  * later attempt at the same work.
  */
-import { deferred, waitAtMost } from '../../../base/waiting/index.ts';
+import { waitAtMost } from '../../../base/waiting/index.ts';
 import { needsAttentionError } from './errors.ts';
 import { finishSteps, type FinishResult } from './finish.ts';
 import type { SagaLedger } from './ledger.ts';
@@ -90,7 +90,7 @@ export class EarlyCompensations {
   }
 
   #start(step: ExecutedStep): Compensation {
-    const [ledger, { promise: result, resolve }] = [this.#ledger, deferred<FinishResult | undefined>()];
+    const [ledger, { promise: result, resolve }] = [this.#ledger, Promise.withResolvers<FinishResult | undefined>()];
     const compensate = async (): Promise<void> => {
       await ledger.flush(); // once its failure is stored, the step cannot run again
       const finished = await this.#compensate(step, this.#host.signal);

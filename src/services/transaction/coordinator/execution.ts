@@ -1,7 +1,7 @@
 import type { Cancel } from '../../../base/core/clock.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { asInterruption } from '../../../base/core/interruption.ts';
-import { deferred, onDeadline, sleepInBackground, waitAtMost, observeOrigin } from '../../../base/waiting/index.ts';
+import { onDeadline, sleepInBackground, waitAtMost, observeOrigin } from '../../../base/waiting/index.ts';
 import { fullReasonOf } from '../../../io/sql/errors.ts';
 import { pauseReasonOf } from './abort-causes.ts';
 import type { Backoff } from './paused-steps.ts';
@@ -53,7 +53,7 @@ export class Execution {
   readonly #settings: CoordinatorSettings;
   readonly #outcomeQueue: OutcomeQueue;
   readonly #controller = new AbortController();
-  readonly #ended = deferred<ExecutionEnd>();
+  readonly #ended = Promise.withResolvers<ExecutionEnd>();
   readonly #stepFactory: StepFactory;
   /** Steps whose outcome has not been delivered to the saga function, with their pending calls. */
   readonly #awaitedSteps = new Map<ExecutedStep, StepCall>();

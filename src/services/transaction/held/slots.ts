@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/index.ts';
+import { waitAtMost } from '../../../base/waiting/index.ts';
 import { firstCalls, type BranchContext } from '../branch.ts';
 
 /** The limits of one `HeldBranches` instance. Pools are compared by object identity. */
@@ -14,7 +14,7 @@ interface SlotRequest {
   readonly pool: SlotPool;
   readonly transaction: string;
   /** Resolves when the slot is granted. */
-  readonly granted: Deferred;
+  readonly granted: PromiseWithResolvers<void>;
 }
 
 const instances = new WeakMap<Clock, HeldSlots>();
@@ -46,7 +46,7 @@ export class HeldSlots {
    * @throws OverloadedError; QuorateError with code `lock-timeout` in a deadlock; the reason of the signal
    */
   take(pool: SlotPool, context: BranchContext): (() => void) | Promise<() => void> {
-    const request = { pool, transaction: context.transaction, granted: deferred() };
+    const request = { pool, transaction: context.transaction, granted: Promise.withResolvers<void>() };
     const releaseSlot = (): void => {
       this.#waiting.delete(request);
       this.#grantedRequests.delete(request);

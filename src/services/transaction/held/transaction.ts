@@ -1,6 +1,5 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { deferred } from '../../../base/waiting/index.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import type { Query } from '../../../io/sql/query.ts';
 import { lockTimeoutSql } from '../finish.ts';
@@ -17,11 +16,11 @@ export class HeldTransaction<Result> {
   hasVoted = false;
   #checkCanCommit: (() => Promise<unknown>) | null = null;
   #outcome: Outcome | null = null;
-  readonly #decided = deferred();
+  readonly #decided = Promise.withResolvers<void>();
 
   constructor(database: Database, lockTimeoutMs: number, work: (query: Query) => Result | Promise<Result>) {
     const lockTimeout = lockTimeoutSql[database.dialect === 'postgres' ? 'postgres' : 'mysql'];
-    const finished = deferred<Result>();
+    const finished = Promise.withResolvers<Result>();
     let result: Result;
     const transaction = database.transaction(async (query) => void (result = await work(query)), {
       indivisible: true,

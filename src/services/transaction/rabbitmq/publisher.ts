@@ -6,13 +6,11 @@ import { warnOnce } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import {
   backOffMs,
-  deferred,
   recordLastError,
   sleepInBackground,
   unlessAborted,
   withAnySignal,
   withTimeout,
-  type Deferred,
 } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { encodeMessageBody } from '../messages/message-table.ts';
@@ -194,7 +192,7 @@ class ConfirmChannel {
   readonly session: AmqpSession;
   readonly #unconfirmed = new Set<{ readonly id: string; isReturned: boolean }>();
   /** Set while the broker blocks publishers for lack of memory or disk space. */
-  #blocked: { readonly error: Error; readonly ended: Deferred } | undefined;
+  #blocked: { readonly error: Error; readonly ended: PromiseWithResolvers<void> } | undefined;
   /**
    * The signals of the publishes in progress. The broker's reason for blocking is recorded on them, for timeout errors.
    */
@@ -209,7 +207,7 @@ class ConfirmChannel {
     });
     session.connection.on('blocked', (reason) => {
       const error = new QuorateError('overloaded', `RabbitMQ blocks publishers: ${String(reason)}`);
-      this.#blocked ??= { error, ended: deferred() };
+      this.#blocked ??= { error, ended: Promise.withResolvers<void>() };
       for (const signal of this.#pendingPublishSignals) recordLastError(signal, error);
     });
     session.connection.on('unblocked', () => {

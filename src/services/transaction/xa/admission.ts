@@ -4,14 +4,7 @@
  */
 import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import {
-  backOffMs,
-  deferred,
-  sleep,
-  sleepInBackground,
-  waitAtMost,
-  type Deferred,
-} from '../../../base/waiting/index.ts';
+import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../base/waiting/index.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { knownPoolOf, poolOf } from '../../../io/sql/pools.ts';
 import type { BranchContext } from '../branch.ts';
@@ -40,7 +33,7 @@ interface AdmissionRequest {
   /** How many branches its transaction has prepared in this pool. */
   readonly rank: number;
   /** Resolves on admission, with whether the branch may use its full lock timeout. */
-  readonly admitted: Deferred<boolean>;
+  readonly admitted: PromiseWithResolvers<boolean>;
 }
 
 const instances = /* @__PURE__ */ sharedWeakMap<object, Admission>('admission.instances');
@@ -89,7 +82,7 @@ export class Admission {
   ): Promise<Result> {
     const { clock } = this.#database;
     for (let failures = 1, waitedMs = 0; ; failures++) {
-      const request = { rank: this.#ranks.get(transaction) ?? 0, admitted: deferred<boolean>() };
+      const request = { rank: this.#ranks.get(transaction) ?? 0, admitted: Promise.withResolvers<boolean>() };
       let [mayWait, startedAt] = [true, 0];
       try {
         mayWait = await this.#enter(request, signal);

@@ -5,7 +5,7 @@
 import { readTextFile } from '../../../base/config/node/text-file.ts';
 import { parseAddress } from '../../../base/core/address.ts';
 import { systemClock } from '../../../base/core/system.ts';
-import { deferred, unlessAborted } from '../../../base/waiting/index.ts';
+import { unlessAborted } from '../../../base/waiting/index.ts';
 import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
 import { seeRecoveryGuide } from '../../../replication/log/log-errors.ts';
 import type { MemberProblem } from '../../../replication/log/problems.ts';
@@ -66,7 +66,7 @@ export async function runMember(args: StartCommand, { out, error }: Streams): Pr
   const service = await open(args);
   const member = memberOf(service);
   const stopped = earlySignal ?? shutdownSignal();
-  const failure = deferred<never>();
+  const failure = Promise.withResolvers<never>();
   member.node.on('failed', failure.reject);
   const ended = unlessAborted(failure.promise, stopped).catch((reason: unknown) =>
     stopped.aborted ? null : { reason },

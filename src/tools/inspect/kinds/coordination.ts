@@ -2,7 +2,6 @@
  * Status page support for locks, elections and service discovery, which it reads from their keys in a coordination
  * store.
  */
-import { groupBy } from '../../../base/collections/grouped.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import type { Entry } from '../../../services/coordination/entry.ts';
 import type { CoordinationStore } from '../../../services/coordination/store.ts';
@@ -41,7 +40,7 @@ export function coordinationPart(store: Pick<CoordinationStore, 'list'>): Part {
  * Groups entries by lock. Each holder or waiter has one key under the lock's name, and the oldest key holds the lock.
  */
 function lockViewsOf(entries: readonly Entry[]): LockView[] {
-  const queues = groupBy(entries, (entry) => entry.key.slice(0, entry.key.lastIndexOf('/')));
+  const queues = Map.groupBy(entries, (entry) => entry.key.slice(0, entry.key.lastIndexOf('/')));
   return Array.from(queues, ([name, contenders]) => {
     const holder = contenders.reduce((a, b) => (a.revision < b.revision ? a : b));
     return { name: decodeName(name), owner: holder.text, waiting: contenders.length - 1 };

@@ -8,7 +8,7 @@ import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkFunction, checkNumber, checkOptions, pickOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import type { Transport } from '../../../base/core/transport.ts';
-import { deferred, sleepInBackground, unlessAborted, waitAtMost, type Deferred } from '../../../base/waiting/index.ts';
+import { sleepInBackground, unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
 import { MemoryStore } from '../../../io/storage/memory.ts';
 import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
@@ -47,7 +47,7 @@ interface Incarnation {
   readonly journal: SlowJournal;
   readonly ended: AbortController;
   /** Resolves with the result of the program's `start`. */
-  readonly started: Deferred<unknown>;
+  readonly started: PromiseWithResolvers<unknown>;
   /** `null` while the app is opening or stopping. */
   app: RunningApp | null;
 }
@@ -66,7 +66,7 @@ export class SimulatedMember implements Member {
   readonly #files: TearingFiles;
   #incarnation: Incarnation | null = null;
   /** Resolves at the next crash or stop. */
-  #interrupted = deferred();
+  #interrupted = Promise.withResolvers<void>();
 
   constructor(id: NodeId, definition: AnyState, world: AppWorld, program: (host: TestHost) => TestProgram) {
     this.id = id;
@@ -98,7 +98,7 @@ export class SimulatedMember implements Member {
   /**
    * Opens the app from the data on the disk. The program starts in the background, since it may need the other members.
    */
-  async start(definition: AnyState, started = deferred<unknown>()): Promise<void> {
+  async start(definition: AnyState, started = Promise.withResolvers<unknown>()): Promise<void> {
     checkDefinition(definition);
     if (!this.isDown) throw new InvalidOptionError('id', this.id, 'a member that is down; crash or stop it first');
     const simProcess = new SimulatedProcess(this.id, this.#world, this.#random, () => this.clockOffsetMs);
@@ -129,7 +129,7 @@ export class SimulatedMember implements Member {
     origin?: Origin,
   ): Promise<Value> {
     const { owner } = this.#running;
-    const { promise, resolve, reject } = deferred<Value>();
+    const { promise, resolve, reject } = Promise.withResolvers<Value>();
     this.#runInProcess((app, started) =>
       this.#world.faultPoints.serve(owner, () => work(app, started), resolve, origin),
     ).catch(reject);
@@ -175,7 +175,7 @@ export class SimulatedMember implements Member {
   #interrupt(): Incarnation {
     const incarnation = this.#running;
     this.#interrupted.resolve();
-    this.#interrupted = deferred();
+    this.#interrupted = Promise.withResolvers<void>();
     return incarnation;
   }
 
@@ -247,7 +247,7 @@ export class SimulatedMember implements Member {
   /** Waits until the program has started and the app answers, or until a fault ends the process. */
   async #waitUntilReady(): Promise<void> {
     const { started } = this.#running;
-    const { promise: outcome, resolve } = deferred<true>();
+    const { promise: outcome, resolve } = Promise.withResolvers<true>();
     for (const { promise } of [started, this.#interrupted]) void promise.then(() => resolve(true));
     if (await waitAtMost({ clock: this.#world.timeline.clock, timeoutMs: START_TIMEOUT_MS }, outcome)) {
       if (!this.isRunning) return;

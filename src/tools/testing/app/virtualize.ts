@@ -2,7 +2,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import timers from 'node:timers';
 import { inMicrotask } from '../../../base/core/microtask.ts';
-import { deferred } from '../../../base/waiting/index.ts';
 import type { SimulatedProcess } from './process.ts';
 import { delayOf, IMMEDIATE_MS, VirtualTimer } from './timers.ts';
 
@@ -80,7 +79,7 @@ export function virtualizeRequest(
   request: { ondone?: (...args: unknown[]) => void },
 ): void {
   const callback = AsyncResource.bind(request.ondone!.bind(request));
-  const done = deferred();
+  const done = Promise.withResolvers<void>();
   let results: unknown[];
   request.ondone = (...args) => {
     results = args;

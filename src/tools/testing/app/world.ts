@@ -8,7 +8,6 @@ import type { NodeId } from '../../../base/core/node-id.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { reporter, warn, type Report } from '../../../base/core/report.ts';
 import { inMicrotask } from '../../../base/core/microtask.ts';
-import { deferred } from '../../../base/waiting/index.ts';
 import type { App } from '../../../services/app/app.ts';
 import type { Settings } from '../state/options.ts';
 import { World } from '../state/world.ts';
@@ -45,7 +44,7 @@ export class AppWorld extends World {
   #failure: { readonly error: unknown; wasThrown: boolean } | undefined;
   #pendingCalls = 0;
   #holdCount = 0;
-  #released = deferred();
+  #released = Promise.withResolvers<void>();
   #hasWarned = false;
 
   constructor(settings: Settings, { replay, recovery }: Partial<ExplorationRun> = {}) {
@@ -135,7 +134,7 @@ export class AppWorld extends World {
    */
   hold(): Cancel {
     if ((processes.getStore() ?? this.test) !== this.test) return () => {};
-    if (this.#holdCount++ === 0) void this.#driveUntil((this.#released = deferred()).promise);
+    if (this.#holdCount++ === 0) void this.#driveUntil((this.#released = Promise.withResolvers<void>()).promise);
     let isHeld = true;
     return () => {
       if (isHeld && --this.#holdCount === 0) this.#released.resolve();
@@ -149,7 +148,7 @@ export class AppWorld extends World {
    */
   holdQuietly(): Cancel {
     if ((processes.getStore() ?? this.test) !== this.test) return () => {};
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     // A test failure rejects all of the driver's waits. That error is reported elsewhere, so just wait again.
     const keep = (): void => void (this.test.isAlive && this.driver.keep(promise).catch(keep));
     keep();

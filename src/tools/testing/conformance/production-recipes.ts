@@ -2,7 +2,6 @@
  * Helpers that exercise a coordination store through its recipes (locks, id blocks and tasks), for the production
  * conformance cases.
  */
-import { deferred } from '../../../base/waiting/index.ts';
 import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.ts';
 import { Mutex } from '../../../services/coordination/recipes/mutex.ts';
 import { Tasks } from '../../../services/coordination/recipes/tasks/tasks.ts';
@@ -26,7 +25,7 @@ export function createTasks(store: CoordinationStore, ttlMs: number): Tasks {
 /** Adds tasks, and runs a worker until it has handled all of them. */
 export async function runTasks(tasks: Tasks, ids: readonly string[]): Promise<void> {
   for (const id of ids) await tasks.add(id, null);
-  const [remaining, allHandled, stop] = [new Set(ids), deferred(), new AbortController()];
+  const [remaining, allHandled, stop] = [new Set(ids), Promise.withResolvers<void>(), new AbortController()];
   const handler = ({ id }: { readonly id: string }): void =>
     void (remaining.delete(id) && remaining.size === 0 && allHandled.resolve());
   const working = tasks.work(handler, { signal: stop.signal });

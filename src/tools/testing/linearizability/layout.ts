@@ -2,7 +2,6 @@
  * Computes the geometry of the timeline that visualises a linearizability check: one lane per process, and one bar per
  * operation.
  */
-import { groupBy } from '../../../base/collections/grouped.ts';
 import type { HistoryOperation } from './history.ts';
 
 /** An operation to draw. */
@@ -96,7 +95,7 @@ function widthOf({ label, number }: TimelineItem): number {
 
 /** Assigns each process a lane, with several rows if the process has overlapping operations. */
 function assignLanes(placed: readonly Omit<Bar, 'row'>[]): Pick<Layout, 'bars' | 'lanes' | 'rows'> {
-  const byProcess = groupBy(placed, (bar) => String(bar.operation.process));
+  const byProcess = Map.groupBy(placed, (bar) => String(bar.operation.process));
   const processes = [...byProcess.keys()].sort((a, b) => Number(a) - Number(b) || (a < b ? -1 : 1));
   const bars: Bar[] = [];
   const lanes: Lane[] = [];

@@ -1,7 +1,6 @@
 /** Advances a test's virtual clock automatically, for as long as the test is waiting for something. */
 import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { deferred } from '../../../base/waiting/index.ts';
 import type { Timeline } from './timeline.ts';
 
 /** Options of `run` of a test state or a test cluster. */
@@ -139,7 +138,7 @@ export class TimeDriver {
     work: PromiseLike<Value> | null,
     expire: (resolve: (value: Value) => void, reject: (error: unknown) => void) => void,
   ): Promise<Value> {
-    const { promise, resolve, reject } = deferred<Value>();
+    const { promise, resolve, reject } = Promise.withResolvers<Value>();
     const until = this.#timeline.clock.now() + ms;
     const wait: Wait = { kind, until, expire: () => expire(resolve, reject), reject };
     work?.then(resolve, reject);

@@ -5,7 +5,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { readFlag } from '../../../base/core/callback-results.ts';
-import { deferred, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.ts';
+import { linkAbortToBody, watchTimeout } from '../../../base/waiting/index.ts';
 import type { RetryBudget } from '../../resilience/retry-budget.ts';
 import { isSameEverywhere } from '../../resilience/verdict.ts';
 import type { Balancer, Lease } from '../balancer.ts';
@@ -109,7 +109,7 @@ export class Hedge<Context, T> {
   readonly #tracker: AttemptTracker<Context>;
   readonly #plan: HedgePlan<T>;
   readonly #inFlight = new Set<AbortController>();
-  readonly #result = deferred<T>();
+  readonly #result = Promise.withResolvers<T>();
   #attempts = 0;
   #ended = false;
   #stopTimer: Cancel = () => {};

@@ -14,7 +14,7 @@ import { resolveOnError, reporter, type ReportOptions } from '../../../base/core
 import { checkClock } from '../../../base/core/system.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import { HashRing } from '../../../base/hashing/ring.ts';
-import { deferred, onAbort } from '../../../base/waiting/index.ts';
+import { onAbort } from '../../../base/waiting/index.ts';
 import { checkMember } from '../../../io/driver/members.ts';
 import { ChannelRequests } from '../../../io/requests/request.ts';
 import type { RequestContext } from '../../../io/requests/serve.ts';
@@ -355,7 +355,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     const [requests, timeoutMs] = [this.#requests, this.#pingMs];
     const body = { type: 'fetch', key, readsDates: true };
     if (timeoutMs === null) return requests.request(owner, body, { signal });
-    const { promise, resolve, reject } = deferred<unknown>();
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const requestAbort = new AbortController();
     const unwatch = onAbort(signal, () => requestAbort.abort(signal.reason));
     const ping = (): void => {

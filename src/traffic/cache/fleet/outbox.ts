@@ -1,7 +1,7 @@
 /** The deletes that one peer of a `FleetCache` has not confirmed, and their delivery. */
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { backOffMs, deferred, sleep, withTimeout, type Deferred } from '../../../base/waiting/index.ts';
+import { backOffMs, sleep, withTimeout } from '../../../base/waiting/index.ts';
 
 /** A peer that has missed more deletes than this clears its whole cache instead. */
 export const MAX_KEYS = 1000;
@@ -49,7 +49,7 @@ export class Outbox {
   readonly #options: OutboxOptions;
   #pending: Set<string> | null = new Set();
   /** The callers that wait for the next attempt. */
-  #waiters: Deferred | undefined;
+  #waiters: PromiseWithResolvers<void> | undefined;
   #cancelRetry: Cancel | undefined;
   #isSending = false;
   #failure: Failure | null = null;
@@ -74,7 +74,7 @@ export class Outbox {
   send(keys: Keys): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     this.#add(keys, MAX_PENDING);
-    const { promise } = (this.#waiters ??= deferred<void>());
+    const { promise } = (this.#waiters ??= Promise.withResolvers<void>());
     if (!this.#isSending) void this.#drain();
     return promise;
   }

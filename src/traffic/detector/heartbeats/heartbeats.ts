@@ -18,7 +18,7 @@ import {
 import { checkClock, processOfWorkerThread, systemClock } from '../../../base/core/system.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import { formatGpid, parseGpidFields, type Gpid, type WithGpidOrText } from '../../../base/id/gpid.ts';
-import { deferred, holdProcessUntil } from '../../../base/waiting/index.ts';
+import { holdProcessUntil } from '../../../base/waiting/index.ts';
 import { Driver } from '../../../io/driver/driver.ts';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
 import { callListeners, emitFailure } from '../../../io/driver/node-events.ts';
@@ -156,7 +156,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #group: HeartbeatGroup;
   #malformed = 0;
   #dropped = 0;
-  readonly #stopAnnounced = deferred();
+  readonly #stopAnnounced = Promise.withResolvers<void>();
   /** Set by `stop`. Connections that close afterwards cause no suspicion. */
   #isStopping = false;
   #isClosed = false;

@@ -1,7 +1,7 @@
 /** Writes the `Response` of a fetch-style handler to a Node.js HTTP/1 or HTTP/2 response, for `fetchListener`. */
 import { validateHeaderValue, type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
 import { systemClock } from '../../../base/core/system.ts';
-import { deferred, onAbort, unlessAborted, waitAtMost, type Deferred } from '../../../base/waiting/index.ts';
+import { onAbort, unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
 import { http2StreamOf, type Flushable } from './outgoing.ts';
 import type { Upload } from './upload.ts';
 
@@ -98,7 +98,7 @@ async function sendStream(
   outgoing.strictContentLength = true;
   writeHead(response, exchange);
   outgoing.flushHeaders();
-  let drained: Deferred | undefined;
+  let drained: PromiseWithResolvers<void> | undefined;
   outgoing.on('drain', () => drained?.resolve());
   // Stop waiting for `drain` if the body fails. Otherwise a client that stops reading would keep the buffers alive.
   closed.catch((error: unknown) => drained?.reject(error));
@@ -111,7 +111,7 @@ async function sendStream(
     if (value === undefined) return false;
     const canWriteMore = outgoing.write(value);
     outgoing.flush?.();
-    if (!canWriteMore) await unlessAborted((drained = deferred()).promise, disconnected);
+    if (!canWriteMore) await unlessAborted((drained = Promise.withResolvers<void>()).promise, disconnected);
     return true;
   };
   while (await writeNext());

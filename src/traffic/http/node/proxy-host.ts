@@ -16,7 +16,7 @@ import {
 } from '../../../base/core/options.ts';
 import { createWarnOnce, resolveOnError, reporter, type WarnOnce } from '../../../base/core/report.ts';
 import { canonicalIp } from '../../../base/id/ip.ts';
-import { Deadlines, deferred, onAbort, waitAtMost } from '../../../base/waiting/index.ts';
+import { Deadlines, onAbort, waitAtMost } from '../../../base/waiting/index.ts';
 import { trustedProxies } from '../../balancer/keys/client-address.ts';
 import type { HttpRequest } from '../../balancer/keys/http-request.ts';
 import { ABORTED } from '../../balancer/layers/attempts.ts';
@@ -221,7 +221,7 @@ export class ProxyHost {
   async #close(): Promise<void> {
     this.isClosing = true;
     this.#unwatch?.();
-    const idle = deferred();
+    const idle = Promise.withResolvers<void>();
     this.#whenIdle = idle.resolve;
     const { clock, timeoutMs } = this.pool;
     if (this.#exchanges.size > 0) await waitAtMost({ clock, timeoutMs }, idle.promise);

@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { systemClock } from '../../../base/core/system.ts';
-import { deferred, waitAtMost } from '../../../base/waiting/index.ts';
+import { waitAtMost } from '../../../base/waiting/index.ts';
 import { restoreBody } from './parsed-body.ts';
 
 /**
@@ -69,8 +69,8 @@ export class Upload {
     this.#isDraining = true;
     incoming.resume();
     if (incoming.complete || socket.destroyed) return true;
-    const ended = deferred<true>();
-    const tooLong = deferred();
+    const ended = Promise.withResolvers<true>();
+    const tooLong = Promise.withResolvers<void>();
     const end = (): void => (ended.resolve(true), tooLong.resolve());
     let bytes = 0;
     incoming.on('data', (chunk: Uint8Array) => {

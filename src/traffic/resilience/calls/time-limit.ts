@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { checkClock } from '../../../base/core/system.ts';
-import { Deadlines, deferred, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.ts';
+import { Deadlines, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.ts';
 import { trackLastError } from '../../../base/waiting/signals.ts';
 import { signalOf, type CallOptions, type Policy } from '../policy.ts';
 
@@ -80,7 +80,7 @@ export class TimeLimit implements Policy {
     const signal = signalOf(options);
     const controller = new AbortController();
     const lastAttempt = trackLastError(controller.signal, signal);
-    const { promise, resolve, reject } = deferred<T>();
+    const { promise, resolve, reject } = Promise.withResolvers<T>();
     const giveUp = (reason: unknown): void => {
       reject(reason); // reject before aborting, since the abort may make the task reject too
       controller.abort(reason);

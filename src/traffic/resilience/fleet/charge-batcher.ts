@@ -8,14 +8,12 @@ import { OverloadedError } from '../../../base/core/errors.ts';
 import type { Report } from '../../../base/core/report.ts';
 import {
   Deadlines,
-  deferred,
   exponentialMs,
   holdProcess,
   holdProcessUntil,
   longLivedController,
   soon,
   unlessAborted,
-  type Deferred,
 } from '../../../base/waiting/index.ts';
 import { RefusedError } from '../policy.ts';
 import { MAX_DEBT_MS } from '../limits/debt.ts';
@@ -41,7 +39,7 @@ interface WaitingCharge extends Charge {
   cost: number;
   times: number;
   /** Resolves to the key's debt before this charge; undefined if the store is unavailable. */
-  readonly debt: Deferred<number | undefined>;
+  readonly debt: PromiseWithResolvers<number | undefined>;
 }
 
 type Batch = readonly WaitingCharge[];
@@ -151,7 +149,7 @@ export class ChargeBatcher {
     if (charge !== undefined) return charge;
     if (this.#waitingCharges >= MAX_WAITING_CHARGES) this.#send();
     if (this.#waitingCharges >= MAX_WAITING_CHARGES) throw new OverloadedError('the rate limiter', MAX_WAITING_CHARGES);
-    charge = { key, cost, times: 0, debt: deferred() };
+    charge = { key, cost, times: 0, debt: Promise.withResolvers() };
     this.#waiting.set(key, (this.#waiting.get(key) ?? new Map<number, WaitingCharge>()).set(cost, charge));
     this.#waitingCharges++;
     this.#sendSoon();

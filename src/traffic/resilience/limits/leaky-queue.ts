@@ -3,14 +3,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError, OverloadedError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { checkClock } from '../../../base/core/system.ts';
-import {
-  Deadlines,
-  deferred,
-  onDeadline,
-  timerBackup,
-  watchTimeout,
-  type Deferred,
-} from '../../../base/waiting/index.ts';
+import { Deadlines, onDeadline, timerBackup, watchTimeout } from '../../../base/waiting/index.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 import { KeyedNumbers } from './keyed-numbers.ts';
 
@@ -71,7 +64,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
    */
   readonly #keyTimes: KeyedNumbers;
   /** The FIFO queue of waiting calls for each key. */
-  readonly #queues = new Map<string, LinkedMap<Deferred, Deferred>>();
+  readonly #queues = new Map<string, LinkedMap<PromiseWithResolvers<void>, PromiseWithResolvers<void>>>();
   #queued = 0;
   #passedCount = 0;
   #refusedCount = 0;
@@ -146,14 +139,14 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   }
 
   async #wait(key: string, signal: AbortSignal | undefined): Promise<void> {
-    const queue = this.#queues.get(key) ?? new LinkedMap<Deferred, Deferred>();
+    const queue = this.#queues.get(key) ?? new LinkedMap<PromiseWithResolvers<void>, PromiseWithResolvers<void>>();
     const waitMs = this.#msUntilNext(key) + queue.size * this.#intervalMs;
     if (waitMs > this.#maxWaitMs || this.#queued >= this.#maxQueued) {
       this.#refusedCount++;
       if (waitMs <= this.#maxWaitMs) throw new OverloadedError('the leaky queue', this.#maxQueued);
       throw new RefusedError('rate-limited', 'the call would wait longer than maxWaitMs', waitMs - this.#maxWaitMs);
     }
-    const waiter = deferred();
+    const waiter = Promise.withResolvers<void>();
     const unwatch = watchTimeout({ clock: this.#clock, signal }, () => {}, waiter.reject);
     this.#queued++;
     queue.set(waiter, waiter);

@@ -6,7 +6,7 @@ import { QuorateError, TimeoutError } from '../../../base/core/errors.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { isNativePromise } from '../../../base/core/realms.ts';
 import { systemClock } from '../../../base/core/system.ts';
-import { deferred, holdProcess, onAbort } from '../../../base/waiting/index.ts';
+import { holdProcess, onAbort } from '../../../base/waiting/index.ts';
 import { RequestError } from '../../../io/requests/request.ts';
 import { MIN_TIMEOUT_MS, type Attempt } from '../attempts.ts';
 import { decodeOutput, type MethodCodecs } from '../codecs.ts';
@@ -51,7 +51,7 @@ export class ClientStream {
   readonly #openStreams: OpenCalls<ClientStream>;
   /** The process is kept alive through the system clock, even with a custom clock, because the sockets are real. */
   readonly #releaseProcessHold = holdProcess(systemClock);
-  readonly #output = deferred<unknown>();
+  readonly #output = Promise.withResolvers<unknown>();
   /**
    * The caller's async context (`AsyncLocalStorage`), restored when its input iterator or `onMetadata` is called. They
    * would otherwise run in the context of whichever call opened the connection.

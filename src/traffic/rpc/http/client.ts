@@ -12,14 +12,7 @@ import {
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { warnOnce } from '../../../base/core/report.ts';
 import { checkClock } from '../../../base/core/system.ts';
-import {
-  deferred,
-  Interruptible,
-  onAbort,
-  unlessAborted,
-  watchTimeout,
-  type Deferred,
-} from '../../../base/waiting/index.ts';
+import { Interruptible, onAbort, unlessAborted, watchTimeout } from '../../../base/waiting/index.ts';
 import type { Fetch } from '../../http/balanced-fetch.ts';
 import { callTimeouts } from '../../http/failed-calls.ts';
 import {
@@ -260,7 +253,7 @@ async function callWithStreams(input: unknown, exchange: HttpCall): Promise<unkn
     call.reader ? LINES_TYPE : JSON_TYPE,
   );
   if (call.reader === undefined) return decodeOutput(codecs.output, await readBytes(response));
-  const finished = deferred();
+  const finished = Promise.withResolvers<void>();
   call.reader.onItems(readItems(response, mappingOf(codecs.output), exchange, finished));
   return unlessAborted(finished.promise, controller.signal);
 }
@@ -316,7 +309,7 @@ async function* readItems(
   response: Response,
   mapping: JsonMapping,
   { sender, controller }: HttpCall,
-  finished: Deferred,
+  finished: PromiseWithResolvers<void>,
 ): AsyncGenerator<unknown, void, undefined> {
   const lines = createLineReader(response.body, MAX_ITEM_BYTES);
   let count = 0;

@@ -8,7 +8,7 @@ import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../
 import { checkNumber } from '../../../base/core/options.ts';
 import { retryAfterOf } from '../../../base/core/reason.ts';
 import { warn, type LogOptions } from '../../../base/core/report.ts';
-import { deferred, onAbort, watchTimeout } from '../../../base/waiting/index.ts';
+import { onAbort, watchTimeout } from '../../../base/waiting/index.ts';
 import { RequestError } from '../../../io/requests/request.ts';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.ts';
 import { nodeRequests, remoteAddressOf } from '../../http/node-requests.ts';
@@ -102,7 +102,7 @@ export abstract class FetchCall extends IncomingCall {
   protected output: BodyWriter | undefined;
   /** The HTTP methods that this path allows. */
   protected abstract allowedMethods: readonly string[];
-  readonly #response = deferred<Response>();
+  readonly #response = Promise.withResolvers<Response>();
   #unwatch: Cancel | undefined;
   #releaseSlot: Cancel | undefined;
 

@@ -6,7 +6,7 @@ import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { isCount } from '../../../base/core/parsing.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import type { PeerStatus, Transport } from '../../../base/core/transport.ts';
-import { deferred, onAbort } from '../../../base/waiting/index.ts';
+import { onAbort } from '../../../base/waiting/index.ts';
 import { withLoopback } from '../../../io/requests/loopback.ts';
 import type { Requests } from '../../../io/requests/request.ts';
 import type { Attempt } from '../attempts.ts';
@@ -95,7 +95,7 @@ export class Streams {
     );
     const controller = new AbortController();
     const unwatch = call.signal && onAbort(call.signal, () => controller.abort(call.signal!.reason));
-    const accepted = deferred();
+    const accepted = Promise.withResolvers<void>();
     // A promise keeps the caller's async context for its source. `onAccepted` runs in the context of the connection.
     if (kind !== 'server')
       accepted.promise

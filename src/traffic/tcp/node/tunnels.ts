@@ -3,7 +3,7 @@ import type { Cancel } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
 import { checkOptions } from '../../../base/core/options.ts';
 import { reporter, type Report } from '../../../base/core/report.ts';
-import { deferred, onAbort, waitAtMost, type Deferred } from '../../../base/waiting/index.ts';
+import { onAbort, waitAtMost } from '../../../base/waiting/index.ts';
 import type { ServerPool } from '../../http/server-pool.ts';
 import { PROXY_NAME, createPool, resolveSettings, type TcpProxySettings, type TcpProxyOptions } from './options.ts';
 import { hasDisconnected, reset } from './sockets.ts';
@@ -16,7 +16,7 @@ export class Tunnels {
   readonly pool: ServerPool<Socket>;
   readonly #open = new Set<Tunnel>();
   readonly #unwatch: Cancel | undefined;
-  #allEnded: Deferred | undefined;
+  #allEnded: PromiseWithResolvers<void> | undefined;
   #closed: Promise<void> | undefined;
 
   constructor(options: TcpProxyOptions) {
@@ -69,7 +69,7 @@ export class Tunnels {
 
   async #close(): Promise<void> {
     this.#unwatch?.();
-    this.#allEnded = deferred();
+    this.#allEnded = Promise.withResolvers<void>();
     const limit = { clock: this.pool.clock, timeoutMs: this.settings.closeTimeoutMs };
     if (this.#open.size > 0) await waitAtMost(limit, this.#allEnded.promise);
     for (const tunnel of this.#open) tunnel.destroy();

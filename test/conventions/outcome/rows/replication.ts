@@ -1,4 +1,4 @@
-import { deferred, sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import { memoryStore } from '../../../../src/entries/coordination.ts';
 import { openStoreReplica, transact } from '../../../../src/entries/coordination/embedded.ts';
 import { openRequests, type ReplicatedLog } from '../../../../src/entries/host.ts';
@@ -247,7 +247,7 @@ export const attempts: Table = {
     },
     'CommitNode.settle': async (trial) => {
       const cluster = new Cluster(trial);
-      const prepared = deferred();
+      const prepared = Promise.withResolvers<void>();
       const participant = {
         prepare: () => (prepared.resolve(), 'yes' as const),
         commit: () => trial.write().then(() => {}),

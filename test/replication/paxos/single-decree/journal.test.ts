@@ -1,6 +1,5 @@
 import { expect, it, vi } from 'vitest';
 import { ClosedError } from '../../../../src/base/core/errors.ts';
-import { deferred } from '../../../../src/base/waiting/timeout.ts';
 import { MemberListCheck } from '../../../../src/io/driver/member-list-check.ts';
 import { replayGroup } from '../../../../src/io/driver/replay-group.ts';
 import { MemoryJournal } from '../../../../src/io/storage/memory.ts';
@@ -44,7 +43,7 @@ it('a PaxosNode neither writes a checkpoint nor reports an error if the journal 
 });
 
 it('`PaxosNode.close` waits for the checkpoint of the decision', async () => {
-  const [journal, written, closed] = [compactingJournal(), deferred<void>(), vi.fn()];
+  const [journal, written, closed] = [compactingJournal(), Promise.withResolvers<void>(), vi.fn()];
   journal.checkpoint = () => written.promise;
   const closing = (await decide({ journal })).close().then(closed);
   await new VirtualClock().run(1);

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.ts';
 import { QuorateError, TimeoutError } from '../../../../src/entries/core.ts';
 import { RequestLimiter, MAX_QUEUED } from '../../../../src/services/coordination/consul/request-limiter.ts';
@@ -22,7 +21,7 @@ describe('RequestLimiter', () => {
   });
 
   it('skips a queued request that was aborted', async () => {
-    const [lane, first, stop] = [new RequestLimiter(1), deferred(), new AbortController()];
+    const [lane, first, stop] = [new RequestLimiter(1), Promise.withResolvers<void>(), new AbortController()];
     void lane.run(undefined, () => first.promise);
     lane.run(stop.signal, never).catch(() => {});
     const last = lane.run(undefined, async () => 'done');

@@ -1,6 +1,5 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../../src/base/core/errors.ts';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { chooseKeys } from '../../../../src/services/coordination/consul/choose-keys.ts';
 import { KeyCodec } from '../../../../src/services/coordination/consul/keys.ts';
@@ -48,7 +47,11 @@ it('a polling wait resolves only when its own keys change, and rejects if a read
   const clock = new VirtualClock();
   const trees = vi.fn(async () => ['ab', 'b', 'c', 'd'].map((key) => ({ key, revision: 2n })));
   const waits = new ChangeWaiter(
-    { readPrefixes: trees, readPrefix: () => deferred().promise, readKey: async () => ({ entries: [{}] }) } as never,
+    {
+      readPrefixes: trees,
+      readPrefix: () => Promise.withResolvers<void>().promise,
+      readKey: async () => ({ entries: [{}] }),
+    } as never,
     clock,
   );
   const changed = (key: string, revision: bigint) =>

@@ -1,6 +1,5 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { LeaseKeeper } from '../../../../src/services/coordination/embedded/lease-keeper.ts';
 
@@ -52,7 +51,7 @@ it('an in-flight lease renewal rejects with `not-leader` if the leader changes',
 
 it('a lease is not shortened when its renewals complete out of order', async () => {
   const { clock, node, keeper } = await open();
-  const read = deferred();
+  const read = Promise.withResolvers<void>();
   node.read.mockReturnValueOnce(read.promise);
   const slow = keeper.renew(['x']);
   await clock.run(300);

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import type { CoordinationStore, Session } from '../../../../src/entries/coordination.ts';
 import { QuorateError, type NodeId } from '../../../../src/entries/core.ts';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
@@ -178,7 +177,7 @@ describe('embedded store leases', () => {
 
   it('cannot be renewed once their expiry is proposed', async () => {
     const { time, keeper, expire, id } = await openKeeper();
-    const held = deferred<number>();
+    const held = Promise.withResolvers<number>();
     expire.mockReturnValueOnce(held.promise);
     await time.clock.run(900);
     expect(await keeper.renew([id])).toEqual([1000]);
@@ -202,7 +201,7 @@ describe('embedded store leases', () => {
 
   it('expire in a new term while an `expire` command from the previous term is pending', async () => {
     const { time, log, expire, id, leadAgain } = await openKeeper();
-    expire.mockReturnValueOnce(deferred<number>().promise);
+    expire.mockReturnValueOnce(Promise.withResolvers<number>().promise);
     await time.clock.run(1100);
     leadAgain();
     await time.clock.run(1100);
@@ -211,7 +210,7 @@ describe('embedded store leases', () => {
 
   it('still expire when an `expire` command from a previous term completes late', async () => {
     const { time, log, expire, id, leadAgain } = await openKeeper();
-    const former = deferred<number>();
+    const former = Promise.withResolvers<number>();
     expire.mockReturnValueOnce(former.promise).mockRejectedValueOnce(new QuorateError('timeout', 'no majority'));
     await time.clock.run(1100);
     leadAgain();

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { EtcdCalls } from '../../../../src/services/coordination/etcd-gateway/calls.ts';
 import { jsonGateway } from '../../../../src/services/coordination/etcd-gateway/gateway.ts';
 import { RequestGuard } from '../../../../src/services/coordination/etcd-gateway/request-guard.ts';
@@ -108,7 +107,7 @@ describe('large etcd requests', () => {
   it('are limited to 3 MiB in flight, while small requests bypass the queue', async () => {
     const { cluster, calls } = await openGateway();
     const begun: number[] = [];
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const run = (bytes: number) => calls.runInLane(bytes, caller, () => (begun.push(bytes), promise));
     const all = [MIB, MIB, MIB, 65_538, 65_537, 65_536, 1].map(run);
     resolve();
@@ -118,7 +117,7 @@ describe('large etcd requests', () => {
 
   it('are rejected when 512 MiB are pending, until a queued request times out', async () => {
     const { cluster, calls, waits } = await openGateway();
-    const run = (bytes: number) => calls.runInLane(bytes, caller, () => deferred().promise);
+    const run = (bytes: number) => calls.runInLane(bytes, caller, () => Promise.withResolvers<void>().promise);
     void run(511 * MIB);
     const waiting = run(MIB);
     await expect(run(MIB)).rejects.toMatchObject(OVERLOADED);
@@ -130,7 +129,7 @@ describe('large etcd requests', () => {
 it('a range request is queued only if its response is large', async () => {
   const { cluster, store, calls, waits } = await openGateway();
   for (const name of '012') await cluster.settled(store.put(`k/${name}`, ''));
-  vi.spyOn(calls.feed, 'yieldTurn').mockReturnValue(deferred().promise);
+  vi.spyOn(calls.feed, 'yieldTurn').mockReturnValue(Promise.withResolvers<void>().promise);
   const found: boolean[] = [];
   for (const fields of [ALL, { key: base64('k/a') }, { ...ALL, limit: 2 }, { ...ALL, range_end: base64('k/a') }])
     found.push(await waits(calls.range(new JsonFields(fields))));

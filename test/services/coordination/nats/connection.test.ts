@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { TimeoutError } from '../../../../src/base/core/errors.ts';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { NatsLink } from '../../../../src/services/coordination/nats/connection.ts';
 import { dial } from '../../../../src/services/coordination/nats/dial.ts';
@@ -11,7 +10,7 @@ const { signal } = new AbortController();
 /** Creates a `NatsLink` on a mock driver. */
 function open(info: object = { cluster: 'east' }) {
   const clock = new VirtualClock();
-  let next = deferred<object>();
+  let next = Promise.withResolvers<object>();
   const connection = {
     info,
     publish: vi.fn(),
@@ -27,7 +26,7 @@ function open(info: object = { cluster: 'east' }) {
   const link = new NatsLink({ connection } as never, options);
   const emit = async (type: string, fields?: object): Promise<void> => {
     next.resolve({ type, error: Object.assign(new Error('refused'), fields) });
-    next = deferred();
+    next = Promise.withResolvers();
     await clock.run(1);
   };
   const write = (action = async () => {}, until = signal) =>
@@ -40,7 +39,7 @@ describe('NatsLink', () => {
     const { emit, write, onReconnect } = open();
     const action = vi.fn(async () => {});
     for (let times = 0; times < 3; times++) {
-      const cut = write(() => deferred().promise);
+      const cut = write(() => Promise.withResolvers<void>().promise);
       await emit('disconnect');
       expect(await cut).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
       const held = write(action);
@@ -74,7 +73,7 @@ describe('NatsLink', () => {
     const { write, connection } = open();
     const call = new AbortController();
     await write();
-    void write(() => deferred().promise, call.signal);
+    void write(() => Promise.withResolvers<void>().promise, call.signal);
     if (answers) await write();
     call.abort(reason);
     expect(connection.reconnect).toHaveBeenCalledTimes(times);

@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.ts';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { createPool, type PoolOptions } from '../../../../src/services/coordination/postgres/connections.ts';
 import { postgresError, isCollision, needsSchemaSetup } from '../../../../src/io/sql/postgres-errors.ts';
@@ -114,7 +113,7 @@ describe('the PostgreSQL connection pool', () => {
     const { pool, pools, usual } = open();
     const cancel = vi.fn();
     const call = new AbortController();
-    Object.assign(usual, { unsafe: () => Object.assign(deferred().promise, { state, cancel }) });
+    Object.assign(usual, { unsafe: () => Object.assign(Promise.withResolvers<void>().promise, { state, cancel }) });
     void pool.query('', [], call.signal);
     call.abort(reason);
     expect([cancel.mock.calls.length, pools.length]).toEqual(expected);

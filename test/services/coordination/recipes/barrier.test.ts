@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { Barrier } from '../../../../src/entries/coordination.ts';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { Owners } from '../owners.ts';
 
 describe('a barrier', () => {
@@ -81,7 +80,7 @@ describe('a barrier', () => {
 
 it("a barrier wait resolves even if the barrier opens before the waiter's watch starts", async () => {
   const owners = new Owners();
-  const late = deferred();
+  const late = Promise.withResolvers<void>();
   const slow = owners.open({ subscribe: (...args) => late.promise.then(() => owners.client().subscribe!(...args)) });
   const waiting = new Barrier(slow, 'import', 2).wait({ timeoutMs: 1000 });
   await owners.run(30);

@@ -1,6 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/timeout.ts';
 import type { LockTicket } from '../../../../src/services/coordination/recipes/grant.ts';
 import { LockHolders } from '../../../../src/services/coordination/recipes/holders.ts';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
@@ -37,7 +36,7 @@ it.each([
 });
 
 it('draining interrupts running callbacks at once, and no finished callback', async () => {
-  const [{ hold, drain }, interrupted, onInterrupt] = [setup(), deferred(), vi.fn()];
+  const [{ hold, drain }, interrupted, onInterrupt] = [setup(), Promise.withResolvers<void>(), vi.fn()];
   await hold(() => {}, onInterrupt);
   void hold(() => interrupted.promise, interrupted.resolve);
   expect(await drain(5000)).toBe(1000);
@@ -45,7 +44,7 @@ it('draining interrupts running callbacks at once, and no finished callback', as
 });
 
 it('a lock that a callback takes while draining is interrupted at the deadline', async () => {
-  const [{ hold, until, drain }, interrupted] = [setup(), deferred()];
+  const [{ hold, until, drain }, interrupted] = [setup(), Promise.withResolvers<void>()];
   void hold(() => until(1100));
   hold(() => until(1200).then(() => hold(() => interrupted.promise, interrupted.resolve))).catch(() => {});
   expect(await drain(5000)).toBe(5000);
@@ -76,7 +75,7 @@ it('context tracking is disabled only when the last lock callback of any app end
   // The module counts the callbacks of the whole process, and other test files leave some running.
   const url = new URL('../../../../src/services/coordination/recipes/holders.ts?copy', import.meta.url);
   const copy = (await import(url.href)) as { LockHolders: typeof LockHolders };
-  const [disable, released] = [vi.spyOn(AsyncLocalStorage.prototype, 'disable'), deferred()];
+  const [disable, released] = [vi.spyOn(AsyncLocalStorage.prototype, 'disable'), Promise.withResolvers<void>()];
   onTestFinished(() => disable.mockRestore());
   const holding = setup(copy.LockHolders).hold(() => released.promise);
   await setup(copy.LockHolders).hold(() => {});

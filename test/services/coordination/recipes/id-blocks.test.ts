@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { IdBlocks, NodeNumbers } from '../../../../src/entries/coordination.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { MIN_RESTORED_INDEX } from '../../../../src/replication/log/restored-index.ts';
 import { Owners } from '../owners.ts';
 
@@ -76,7 +75,7 @@ describe('IdBlocks', () => {
 describe('concurrent `IdBlocks.take` calls', () => {
   it('do not mistake a delayed read for a store rollback', async () => {
     const owners = new Owners();
-    const [good, late] = [owners.client(), deferred()];
+    const [good, late] = [owners.client(), Promise.withResolvers<void>()];
     let reads = 0;
     const get = async (key: string) => {
       const [isLate, entry] = [reads++ === 0, await good.get(key)];
@@ -158,7 +157,7 @@ it('node numbers and ids stay unique and ordered past single digits', async () =
 
 it('`IdBlocks` detects a lost block after responses arrived out of order', async () => {
   const owners = new Owners();
-  const late = deferred();
+  const late = Promise.withResolvers<void>();
   const store = owners.open({
     async put(key, value, conditions) {
       const revision = await owners.client().put(key, value, conditions);

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { Mutex, ReadWriteLock } from '../../../../src/entries/coordination.ts';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { LocalLockQueue } from '../../../../src/services/coordination/recipes/local-queue.ts';
 import { Owners } from '../owners.ts';
 
@@ -81,7 +80,7 @@ it('`LocalLockQueue` advances when a waiter aborts just as its turn arrives', as
   const line = LocalLockQueue.of({}, 'job');
   const { signal } = new AbortController();
   const impatient = new AbortController();
-  const first = deferred();
+  const first = Promise.withResolvers<void>();
   const turns = Promise.allSettled([
     line.enter(false, signal, () => first.promise),
     line.enter(false, impatient.signal, async () => 'second'),

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { ReminderBuffer } from '../../../../src/services/coordination/recipes/tasks/reminder-buffer.ts';
 import { TaskQuota } from '../../../../src/services/coordination/recipes/tasks/quota.ts';
 import { PositionAllocator } from '../../../../src/services/coordination/recipes/tasks/positions.ts';
@@ -69,7 +68,7 @@ it('`TaskQuota` counts tasks that are still being added', async () => {
   const owners = new Owners();
   let stored = 0;
   const quota = new TaskQuota({ store: owners.open(), count: async () => stored } as never, 3);
-  const additions = [deferred(), deferred(), deferred()];
+  const additions = [Promise.withResolvers<void>(), Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   for (const { promise } of additions) await quota.reserve(signal, promise);
   const fourth = quota.reserve(signal, Promise.resolve());
   for (const { resolve } of additions) {

@@ -1,6 +1,5 @@
 import Sqlite from 'libsql';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { markAsMaintenance, isMaintenance } from '../../../../src/io/client/engine-calls.ts';
@@ -107,8 +106,8 @@ it('concurrent reads share one statement, each with its own range and limit', as
 
 it('a hung read does not delay later reads', async () => {
   const { engine, reads } = open();
-  const sent = deferred();
-  reads.mockImplementationOnce(() => (sent.resolve(), deferred().promise));
+  const sent = Promise.withResolvers<void>();
+  reads.mockImplementationOnce(() => (sent.resolve(), Promise.withResolvers<void>().promise));
   void engine.get('a');
   await sent.promise;
   expect(await engine.get('a')).toBeNull();
@@ -117,7 +116,10 @@ it('a hung read does not delay later reads', async () => {
 it.each([true, false])(
   'a batch is marked as maintenance traffic only if it contains a session renewal: %s',
   async (hasRenewal) => {
-    const calls = [0, 1, 2].map(() => ({ signal: new AbortController().signal, result: deferred<boolean>() }));
+    const calls = [0, 1, 2].map(() => ({
+      signal: new AbortController().signal,
+      result: Promise.withResolvers<boolean>(),
+    }));
     if (hasRenewal) markAsMaintenance(calls[1]!.signal);
     await sendBatch(calls, async (sent, signal) => sent.map(() => isMaintenance(signal)));
     expect(await calls[0]!.result.promise).toBe(hasRenewal);
@@ -126,7 +128,7 @@ it.each([true, false])(
 
 it('a rejected batch is split, and applies the other calls once and in order', async () => {
   const { signal } = new AbortController();
-  const calls = [...'abcde'].map((key) => ({ key, signal, result: deferred<string>() }));
+  const calls = [...'abcde'].map((key) => ({ key, signal, result: Promise.withResolvers<string>() }));
   const results = Promise.all(calls.map(({ result }) => result.promise.catch(() => '-')));
   const applied: string[] = [];
   await sendBatch<string, { key: string }>(calls, async (sent) => {
@@ -139,7 +141,7 @@ it('a rejected batch is split, and applies the other calls once and in order', a
 });
 
 it('a batch is split if its error has a permanent database error as its cause', async () => {
-  const calls = [0, 1].map(() => ({ signal: new AbortController().signal, result: deferred<string>() }));
+  const calls = [0, 1].map(() => ({ signal: new AbortController().signal, result: Promise.withResolvers<string>() }));
   const outcomes = outcomesOf(calls.map(({ result }) => result.promise));
   const cause = Object.assign(new Error('check violation'), { code: '23514' });
   await sendBatch(
@@ -151,13 +153,13 @@ it('a batch is split if its error has a permanent database error as its cause', 
 
 it('a batch sends nothing if all its callers have already aborted', async () => {
   const request = vi.fn(async () => []);
-  await sendBatch([{ signal: AbortSignal.abort(), result: deferred() }], request);
+  await sendBatch([{ signal: AbortSignal.abort(), result: Promise.withResolvers<void>() }], request);
   expect(request).not.toHaveBeenCalled();
 });
 
 it('a finished batch stops listening to the signals of its callers', async () => {
   const callers = [new AbortController(), new AbortController()];
-  const calls = callers.map(({ signal }) => ({ signal, result: deferred<AbortSignal>() }));
+  const calls = callers.map(({ signal }) => ({ signal, result: Promise.withResolvers<AbortSignal>() }));
   await sendBatch(calls, async (_, signal) => [signal, signal]);
   for (const caller of callers) caller.abort();
   expect((await calls[0]!.result.promise).aborted).toBe(false);

@@ -1,7 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
 import { TimeoutError } from '../../../../src/base/core/errors.ts';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { Connection } from '../../../../src/services/coordination/zookeeper/connection.ts';
 
@@ -48,7 +47,7 @@ describe('a ZooKeeper connection', () => {
   ])('%s', async (_, reason, answers, times) => {
     const { connection, destroy } = open();
     const call = new AbortController();
-    const sent = deferred();
+    const sent = Promise.withResolvers<void>();
     void connection.request<[]>(call.signal, (_client, done) => {
       if (answers) done(null);
       sent.resolve();

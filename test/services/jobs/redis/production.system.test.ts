@@ -1,6 +1,5 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import type { Claim, Jobs, JobLimits } from '../../../../src/entries/jobs.ts';
 import { connectRedisJobs, type RedisJobsOptions } from '../../../../src/entries/jobs/redis.ts';
 import { isThorough } from '../../../support/budget.ts';
@@ -206,7 +205,7 @@ describe.runIf(isInstalled('redis'))('the Redis job engine', () => {
 
   it('wakes watchers after the pub/sub connection is restored', async () => {
     const { server, jobs, queue } = await start();
-    const seen = deferred();
+    const seen = Promise.withResolvers<void>();
     const look = async () => (await queue.counts()).waiting > 0 && seen.resolve();
     jobs.engine.watch('q', 'ready', () => void look().catch(() => {}));
     await until(async () => String(await server.call('PUBSUB', 'CHANNELS')) !== '');

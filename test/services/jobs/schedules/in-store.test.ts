@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { memoryStore, unavailableError, type CoordinationStore } from '../../../../src/entries/coordination.ts';
 import { seededRandom, type QuorateError } from '../../../../src/entries/core.ts';
 import {
@@ -273,7 +272,7 @@ it.each(['before', 'after'])(
     const { owners, replica, runs } = world({ everyMs: 10_000 }, 2000, false);
     const slow = await replica();
     const get = slow.store.get.bind(slow.store);
-    const resumed = deferred();
+    const resumed = Promise.withResolvers<void>();
     const freeze = vi.fn(() => (slow.process.pause(), resumed.promise));
     vi.spyOn(slow.store, 'get').mockImplementation(async (key, options) => {
       const holdsLock = (await slow.store.list('')).entries.some((entry) => entry.key.includes('schedule.s.'));

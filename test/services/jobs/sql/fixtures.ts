@@ -3,7 +3,6 @@ import { onTestFinished } from 'vitest';
 import { systemClock, type Clock } from '../../../../src/entries/core.ts';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
 import { Database, sqliteDatabase, type Query } from '../../../../src/entries/sql.ts';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import type { ConformanceCase } from '../../../../src/entries/testing.ts';
 import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.ts';
 
@@ -19,7 +18,7 @@ export async function jobFixtureOn(database: Database, other = database, prefix 
 
 /** Begins a transaction that stays open until `commit` or `rollBack`. */
 export async function begin(database: Database) {
-  const [opened, ending] = [deferred<Query>(), deferred()];
+  const [opened, ending] = [Promise.withResolvers<Query>(), Promise.withResolvers<void>()];
   const ended = database.transaction((query) => (opened.resolve(query), ending.promise));
   return {
     query: await opened.promise,
@@ -37,7 +36,7 @@ export function intercepted(
   return new Database({
     dialect: database.dialect,
     async connect() {
-      const [opened, released] = [deferred<Query>(), deferred<boolean>()];
+      const [opened, released] = [Promise.withResolvers<Query>(), Promise.withResolvers<boolean>()];
       const lent = database.connection(async (query, discard) => {
         opened.resolve(query);
         if (await released.promise) discard();

@@ -1,5 +1,4 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
 import { templateQuery } from '../../../../src/entries/sql.ts';
 import { isThorough } from '../../../support/budget.ts';
@@ -173,7 +172,7 @@ onEachServer('the SQL job engine', (here) => {
   });
 
   it('recovers when a process freezes while holding a queue lock', async () => {
-    const [frozen, thawed] = [deferred(), deferred()];
+    const [frozen, thawed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     let isArmed = false;
     const freezing = intercepted(here.database, async (text, send) => {
       if (isArmed && text.startsWith('UPDATE')) await (frozen.resolve(), thawed.promise);

@@ -1,6 +1,5 @@
 /** Calls in the user's transaction follow the same rules as those outside. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import type { Job, Queue, QueueOptions } from '../../../../src/entries/jobs.ts';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
 import type { Query } from '../../../../src/entries/sql.ts';
@@ -98,7 +97,7 @@ export function transactionCases(here: DatabaseFixture): void {
     ['cancelled', 'cancelled'],
   ])('rolls back the completion of a job that was %s', async (change, code) => {
     const { jobs, queue, transact, complete, written } = await setUp();
-    const refusal = deferred<unknown>();
+    const refusal = Promise.withResolvers<unknown>();
     queue.work(async (job) => {
       if (change === 'cancelled') await queue.cancel(job.id);
       else if (change === 'completed') await transact((query) => queue.complete(job, { query }));
@@ -122,7 +121,7 @@ export function transactionCases(here: DatabaseFixture): void {
     ['has lost its job unawares', 'lease-lost'],
   ])('refuses to complete an attempt that %s', async (change, code) => {
     const { queue, transact } = await setUp({ maxAttempts: 1, ...(code === 'timeout' && { timeoutMs: 1 }) });
-    const refusal = deferred<unknown>();
+    const refusal = Promise.withResolvers<unknown>();
     const worker = queue.work(async ({ id, token, signal }) => {
       if (change === 'has timed out') await until(async () => signal.aborted);
       const attempt = { id, token: token - Number(change === 'is not the latest') };
@@ -211,7 +210,7 @@ export function transactionCases(here: DatabaseFixture): void {
 
   it('refuses to remove a running job with a key, and aborts it after a committed `cancel`', async () => {
     const { queue, transact } = await setUp();
-    const started = deferred();
+    const started = Promise.withResolvers<void>();
     queue.work(({ signal }) => new Promise((_, reject) => ((signal.onabort = reject), started.resolve())));
     await queue.add('', { id: 'a', key: 'ann' });
     await started.promise;
@@ -302,7 +301,7 @@ export function transactionCases(here: DatabaseFixture): void {
 function inOldTransactions(engine: InternalEngine, { database, dialect }: DatabaseFixture): InternalEngine {
   type Work = (query: Query) => Promise<unknown>;
   const prepare = async () => {
-    const [hasRead, work] = [deferred(), deferred<Work>()];
+    const [hasRead, work] = [Promise.withResolvers<void>(), Promise.withResolvers<Work>()];
     const ended = database.transaction(async (query) => {
       await query('SELECT count(*) FROM quorate_jobs_jobs');
       hasRead.resolve();

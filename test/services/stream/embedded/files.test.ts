@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { deferred, sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/base/waiting/index.ts';
 import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.ts';
 import { budget } from '../../../support/budget.ts';
 import { append, record } from './world.ts';
@@ -12,7 +12,7 @@ describe('segment files on a single member', () => {
     await add(0, 8);
     await world.snapshot('a');
     await add(8, 20);
-    const reached = deferred();
+    const reached = Promise.withResolvers<void>();
     let calls = 0;
     world.volume('a').before = () => (calls++ === step ? (reached.resolve(), world.volume('a').halt()) : undefined);
     world.running
@@ -68,7 +68,7 @@ describe('segment files on a single member', () => {
     await using fixture = await openClusterStream(['a']);
     const { world, engine, stream, add, read } = fixture;
     await add(0, 20);
-    const held = deferred();
+    const held = Promise.withResolvers<void>();
     world.volume('a').before = (call) => call === 'sync' && held.promise;
     const snapshot = world.running.get('a')!.member.node.snapshot();
     await world.run(engine.trim(stream, 0, 17));
@@ -186,7 +186,7 @@ describe('a stream cluster with several members', () => {
     const { member } = world.running.get('a')!;
     await world.start('new', { members: undefined as never });
     await world.run(sleep(world.clock, 100));
-    const held = deferred();
+    const held = Promise.withResolvers<void>();
     world.volume('new').before = (call) => call === 'write' && held.promise;
     const joining = member.node.changeMembers({ type: 'add', member: { id: 'new', address: null } });
     await world.clock.run(25_000);

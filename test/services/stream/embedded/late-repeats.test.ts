@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { USER_ID_MARKER } from '../../../../src/services/stream/id-collision-resolver.ts';
 import { bareMember } from './bare-member.ts';
 import { append, readAll, record } from './world.ts';
@@ -8,7 +7,7 @@ const given = (id: string) => ({ ...record(id), [USER_ID_MARKER]: id });
 
 it('a leader drops a late duplicate of a record that it has not applied yet, and keeps appends in order', async () => {
   const { engine, info, node, apply, stamp, clock } = await bareMember();
-  const committed = deferred<void>();
+  const committed = Promise.withResolvers<void>();
   node.propose.mockImplementation((command) => committed.promise.then(async () => (await apply(command))[0]));
   const appends = [append(engine, info, [given('a')])];
   await clock.run(1);
@@ -28,7 +27,7 @@ it('generated ids are not stored in the deduplication table for caller-supplied 
 
 it('a leader drops a duplicate that arrives just over two minutes after the still unapplied original', async () => {
   const { engine, info, node, apply, stamp, clock } = await bareMember();
-  const committed = deferred<void>();
+  const committed = Promise.withResolvers<void>();
   node.propose.mockImplementation((command) => committed.promise.then(async () => (await apply(command))[0]));
   const original = append(engine, info, [given('a')]);
   await clock.run(1);

@@ -1,5 +1,4 @@
 import { expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import type { KeyPage } from '../../../../src/services/stream/embedded/protocol.ts';
 import { range } from '../../jobs/world.ts';
 import { bareMember, LAYOUT } from './bare-member.ts';
@@ -32,7 +31,7 @@ it.each(['maxBytes', 'maxAgeMs'])(
 it('a stream member delays reads while segment files are being fetched', async () => {
   const { clock, engine, info, machine, files, append } = await bareMember();
   await append(0);
-  const fetched = deferred();
+  const fetched = Promise.withResolvers<void>();
   vi.spyOn(machine, 'reconciling', 'get').mockReturnValue(fetched.promise);
   const read = vi.spyOn(files, 'read');
   const page = engine.read(info, 0, 0);

@@ -1,5 +1,4 @@
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { Aggregate, type StreamEngine } from '../../../../src/entries/stream.ts';
 import { toArray } from '../../../support/to-array.ts';
 import { catchWarnings } from '../../../support/warnings.ts';
@@ -140,7 +139,7 @@ describe('concurrent commands for one key', () => {
 
   it('keeps the order when a command fails or is aborted, and does not block other keys', async () => {
     const world = new World();
-    const gate = deferred();
+    const gate = Promise.withResolvers<void>();
     const leaving = new AbortController();
     const decide = vi.fn(async ([by]: readonly number[]) => (by === 0 && (await gate.promise), { by: by! }));
     const bank = bankOf(world.open(), { decide });
@@ -335,7 +334,7 @@ describe('Aggregate.erase', () => {
 
   it('also deletes a snapshot whose write was in flight', async () => {
     const world = new World();
-    const [texts, arrival] = [new Map<string, string>(), deferred()];
+    const [texts, arrival] = [new Map<string, string>(), Promise.withResolvers<void>()];
     const set = async (key: string, text: string) => (await arrival.promise, texts.set(key, text));
     const store = { get: () => null, set, delete: (key: string) => texts.delete(key) };
     const snapshots = { store, schemaVersion: 1, every: 1, timeoutMs: 60_000 };

@@ -1,6 +1,5 @@
 import Sqlite from 'libsql';
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 import { FinalError, openMemoryProjection, Projection, type StreamEngine } from '../../../../src/entries/stream.ts';
 import { unavailable, range } from '../../jobs/world.ts';
@@ -262,7 +261,7 @@ describe('a durable projection', () => {
       accountsIn(world.open({ append: () => Promise.reject(unavailable()) }, { timeoutMs: 100 })),
       'totals',
     );
-    const reported = deferred<unknown>();
+    const reported = Promise.withResolvers<unknown>();
     await world.end(totals.run(1, () => {}, { onError: reported.resolve }));
     expect([await world.end(reported.promise), world.reports]).toMatchObject([{ code: 'timeout' }, []]);
   });

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { deferred, sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { connectClient, Connection } from '../../../../src/services/stream/kafka/connection.ts';
 import { fromKafka } from '../../../../src/services/stream/kafka/errors.ts';
@@ -20,7 +20,7 @@ it('a Kafka client that fails to connect is disconnected, and the next call conn
 
 it('a Kafka connection keeps the new client when a call on the previous client fails late', async () => {
   const { client, connection } = open();
-  const late = deferred();
+  const late = Promise.withResolvers<void>();
   const call = connection.use(() => late.promise);
   await expect(connection.use(() => Promise.reject(new Error('first')))).rejects.toThrow('first');
   await connection.use(async () => {});

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { deferred, sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/base/waiting/index.ts';
 import type { Assignment } from '../../../../src/entries/stream.ts';
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
@@ -47,7 +47,7 @@ class World {
     await this.append(1, 2, 3);
     const runs: (Assignment & { finish(): void })[] = [];
     const run = (assignment: Assignment): Promise<void> => {
-      const { promise, resolve } = deferred();
+      const { promise, resolve } = Promise.withResolvers<void>();
       runs.push({ ...assignment, finish: resolve });
       return promise;
     };

@@ -1,4 +1,4 @@
-import { deferred, sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/base/waiting/index.ts';
 import type { Broker, ProducingBroker } from '../../../../src/services/stream/kafka/cluster.ts';
 import type { FakeKafka } from './fake-kafka.ts';
 
@@ -44,7 +44,9 @@ export class FakeBrokers {
 
   /** Makes the next request of this kind take effect without an answer. */
   loseAnswer(name: string, error?: Error): void {
-    this.kafka.instead.set(name, (call) => call().then(() => (error ? Promise.reject(error) : deferred().promise)));
+    this.kafka.instead.set(name, (call) =>
+      call().then(() => (error ? Promise.reject(error) : Promise.withResolvers<void>().promise)),
+    );
   }
 
   requests(nodeId: number) {

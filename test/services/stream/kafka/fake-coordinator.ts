@@ -1,4 +1,4 @@
-import { deferred, sleepInBackground, type Deferred } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import type { KafkaConnection } from '../../../../src/entries/stream/kafka.ts';
 import type { Address, BrokerFactory, GroupBroker } from '../../../../src/services/stream/kafka/broker-link.ts';
 import type { FakeKafka } from './fake-kafka.ts';
@@ -8,7 +8,7 @@ interface Member {
   readonly rebalanceTimeout: number;
   seenAt: number;
   /** Set while the member waits in a join. */
-  joined?: Deferred | undefined;
+  joined?: PromiseWithResolvers<void> | undefined;
 }
 
 function refuse(type: string): never {
@@ -34,7 +34,7 @@ export class FakeCoordinator {
   generation = 0;
   #nodeId = 1;
   #rebalanceAt: number | undefined;
-  #assignments = deferred<Map<string, Uint8Array>>();
+  #assignments = Promise.withResolvers<Map<string, Uint8Array>>();
   #ids = 0;
 
   constructor(kafka: FakeKafka) {
@@ -68,7 +68,9 @@ export class FakeCoordinator {
     let previous: Promise<unknown> = Promise.resolve();
     const inOrder = Object.entries(this.#requests(nodeId)).map(([name, answer]) => {
       const send = (request: never): Promise<unknown> => {
-        const response = previous.then(() => (this.frozen.has(nodeId) ? deferred().promise : answer(request)));
+        const response = previous.then(() =>
+          this.frozen.has(nodeId) ? Promise.withResolvers<void>().promise : answer(request),
+        );
         previous = response.catch(() => null);
         return response;
       };
@@ -95,7 +97,7 @@ export class FakeCoordinator {
       ...kafka.brokers.requests(nodeId),
       joinGroup: async (request) => {
         check(request.memberId || undefined);
-        const [memberId, joined] = [request.memberId || `member-${++this.#ids}`, deferred()];
+        const [memberId, joined] = [request.memberId || `member-${++this.#ids}`, Promise.withResolvers<void>()];
         this.members.set(memberId, { ...request, seenAt: kafka.clock.now(), joined });
         this.#rebalance();
         await joined.promise;
@@ -143,7 +145,7 @@ export class FakeCoordinator {
     if (members.some(({ joined }) => joined === undefined)) return;
     this.generation++;
     this.#rebalanceAt = undefined;
-    this.#assignments = deferred();
+    this.#assignments = Promise.withResolvers();
     for (const member of members) {
       member.joined!.resolve();
       Object.assign(member, { joined: undefined, seenAt: this.kafka.clock.now() });

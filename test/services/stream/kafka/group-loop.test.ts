@@ -1,5 +1,5 @@
 import { describe, expect } from 'vitest';
-import { deferred, sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/base/waiting/index.ts';
 import type { Assignment, GroupMember } from '../../../../src/entries/stream.ts';
 import { range } from '../../jobs/world.ts';
 import { test } from './engine-fixtures.ts';
@@ -12,7 +12,7 @@ async function join(world: World, { slow = false, ...options }: Partial<GroupMem
   const streams = world.open();
   const runs: (Assignment & { finish(): void })[] = [];
   const run = (assignment: Assignment): Promise<void> => {
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     runs.push({ ...assignment, finish: resolve });
     (slow ? assignment.signal : assignment.releasing).addEventListener('abort', () => resolve());
     return promise;

@@ -1,5 +1,4 @@
 import { expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { OwnedPartition } from '../../../../src/services/stream/kafka/owned-partition.ts';
 import { readCommits, toMetadata, type KafkaCommit } from '../../../../src/services/stream/kafka/commits.ts';
@@ -11,7 +10,7 @@ const staleGeneration = () => Object.assign(new Error('refused'), { type: 'ILLEG
 
 async function open(marks: readonly KafkaCommit[] = [{ offset: 0, token: 0, seek: null }, STORED]) {
   const clock = new VirtualClock();
-  const started = deferred<Assignment>();
+  const started = Promise.withResolvers<Assignment>();
   const run = (assignment: Assignment) => {
     started.resolve(assignment);
     return never();

@@ -2,7 +2,6 @@ import { headers } from '@nats-io/transport-node';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { connectNatsStreams } from '../../../../src/entries/stream/nats.ts';
 import { recordBytes } from '../../../../src/services/stream/engine.ts';
 import { Partition } from '../../../../src/services/stream/nats/partition.ts';
@@ -291,7 +290,7 @@ it.runIf(hasNats)('the NATS engine counts the lag and the size of a versioned st
   const streams = await open({ servers: urlOf(server), prefix: 'lag' });
   const stream = streams.stream('s', { versioned: true });
   for (const key of 'abc') await stream.append({ key, data: key });
-  const [begun, done] = [deferred(), deferred()];
+  const [begun, done] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const consumer = stream.consume('g', () => (begun.resolve(), done.promise));
   await begun.promise;
   const [own, ofGroup] = [consumer.status(), await consumer.group.status()];

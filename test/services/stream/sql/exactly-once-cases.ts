@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import type { Database, Query } from '../../../../src/entries/sql.ts';
 import { PositionTable } from '../../../../src/services/stream/groups/position-table.ts';
 import { until } from '../../../support/until.ts';
@@ -92,12 +91,12 @@ export function exactlyOnceCases(fixture: DatabaseFixture): void {
 
   it("rolls back a hung handler's transaction when the consumer closes", async () => {
     const { stream, write, done } = await setUp();
-    const [begun, ended] = [deferred(), deferred()];
+    const [begun, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const database = intercepted(fixture.open(), (text, send) =>
       text === 'ROLLBACK' ? send().finally(ended.resolve) : send(),
     );
     const hang = (...values: Parameters<typeof write>) =>
-      write(...values).then(() => (begun.resolve(), deferred().promise));
+      write(...values).then(() => (begun.resolve(), Promise.withResolvers<void>().promise));
     const consumer = stream.consume('g', hang, { database, drainMs: 0, onError: () => {} });
     await begun.promise;
     await Promise.all([consumer.close(), ended.promise]);
@@ -180,7 +179,11 @@ export function exactlyOnceCases(fixture: DatabaseFixture): void {
     'applies each record once when a former owner resumes its open transaction',
     async () => {
       const { name, stream, write, done } = await setUp();
-      const [inside, thawed, ended] = [deferred(), deferred(), deferred<string>()];
+      const [inside, thawed, ended] = [
+        Promise.withResolvers<void>(),
+        Promise.withResolvers<void>(),
+        Promise.withResolvers<string>(),
+      ];
       let isCut = false;
       const cut = intercepted(fixture.open(), (_, send) => (isCut ? thawed.promise.then(send) : send()));
       const database = intercepted(fixture.open(), async (text, send) => {
@@ -203,7 +206,7 @@ export function exactlyOnceCases(fixture: DatabaseFixture): void {
 
   it.runIf(fixture.dialect === 'postgres')('keeps consuming when an owner freezes just before its COMMIT', async () => {
     const { stream, write, done } = await setUp();
-    const thawed = deferred();
+    const thawed = Promise.withResolvers<void>();
     let isFrozen = false;
     const database = atCommit((send) => ((isFrozen = true), thawed.promise.then(send)));
     stream.consume('g', write, { database });

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { onEachServer } from '../../transaction/databases.ts';
 import { begin, dataOf, intercepted, newName, streamOn } from './fixtures.ts';
 
@@ -147,7 +146,7 @@ onEachServer('streams and open transactions', (here) => {
   });
 
   it('keeps accepting appends when a process freezes while holding a partition lock', async () => {
-    const [name, frozen, thawed] = [newName(), deferred(), deferred()];
+    const [name, frozen, thawed] = [newName(), Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     let isArmed = false;
     const freezing = intercepted(here.open(), async (text, send) => {
       if (isArmed && text === 'COMMIT') await ((isArmed = false), frozen.resolve(), thawed.promise);

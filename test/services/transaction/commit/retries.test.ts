@@ -1,10 +1,9 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { threePhaseCommit, twoPhaseCommit, type Vote } from '../../../../src/entries/transaction/commit.ts';
 import { Cluster } from './cluster.ts';
 
 it('a retry waits for a sole participant that is still preparing the first attempt', async () => {
-  const [cluster, vote] = [new Cluster(), deferred<Vote>()];
+  const [cluster, vote] = [new Cluster(), Promise.withResolvers<Vote>()];
   await cluster.open('a', { participant: { prepare: () => vote.promise, commit() {}, abort() {} } });
   const coordinator = await cluster.open('c');
   await expect(cluster.within(11_000, coordinator.commit('t', ['a']))).rejects.toMatchObject({ outcome: 'unknown' });

@@ -8,11 +8,11 @@ export type EndpointList = readonly Endpoint[] | readonly string[];
 /** An endpoint source that the test controls. It counts the calls to `return`. */
 export class FakeEndpointSource implements AsyncIterable<EndpointList> {
   ended = 0;
-  #pendingNext: Deferred<IteratorResult<EndpointList>> | undefined;
+  #pendingNext: PromiseWithResolvers<IteratorResult<EndpointList>> | undefined;
 
   [Symbol.asyncIterator](): AsyncIterator<EndpointList> {
     return {
-      next: () => (this.#pendingNext = withResolvers()).promise,
+      next: () => (this.#pendingNext = Promise.withResolvers()).promise,
       return: async () => {
         this.ended++;
         return { done: true, value: undefined };
@@ -33,19 +33,6 @@ export class FakeEndpointSource implements AsyncIterable<EndpointList> {
   fail(error: unknown): void {
     this.#pendingNext!.reject(error);
   }
-}
-
-interface Deferred<T> {
-  readonly promise: Promise<T>;
-  readonly resolve: (value: T) => void;
-  readonly reject: (error: unknown) => void;
-}
-
-function withResolvers<T>(): Deferred<T> {
-  let resolve!: (value: T) => void;
-  let reject!: (error: unknown) => void;
-  const promise = new Promise<T>((...both) => ([resolve, reject] = both));
-  return { promise, resolve, reject };
 }
 
 export async function settle(): Promise<void> {

@@ -1,17 +1,16 @@
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { deferred, type Deferred } from '../../../../src/base/waiting/index.ts';
 import { ChargeBatcher } from '../../../../src/traffic/resilience/fleet/charge-batcher.ts';
 import type { Charge } from '../../../../src/traffic/resilience/fleet/limit-store.ts';
 
 function setUp(isPooled: boolean) {
   const clock = new VirtualClock();
   const batches: string[] = [];
-  const answers: Deferred<number[]>[] = [];
+  const answers: PromiseWithResolvers<number[]>[] = [];
   const signals: (AbortSignal | undefined)[] = [];
   const charge = (charges: readonly Charge[], _: number, signal?: AbortSignal): Promise<number[]> => {
     signals.push(signal);
-    const answer = deferred<number[]>();
+    const answer = Promise.withResolvers<number[]>();
     answers.push(answer);
     batches.push(charges.map(({ key, cost }) => `${key}${cost}`).join());
     return answer.promise;

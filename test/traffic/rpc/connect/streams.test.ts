@@ -1,6 +1,5 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { answerMetadata, RequestError } from '../../../../src/entries/rpc.ts';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.ts';
 import { VirtualTime } from '../../../support/virtual-time.ts';
@@ -88,7 +87,7 @@ describe('a Connect stream', () => {
   });
 
   it('applies backpressure to the handler, and stops the handler when the client disconnects', async () => {
-    const [time, ended] = [new VirtualTime(), deferred()];
+    const [time, ended] = [new VirtualTime(), Promise.withResolvers<void>()];
     let sent = 0;
     function* down() {
       try {
@@ -122,7 +121,7 @@ describe('a Connect stream', () => {
   });
 
   it("fails the handler's input with `cancelled` when the client disconnects", async () => {
-    const [caller, read] = [new AbortController(), deferred<unknown>()];
+    const [caller, read] = [new AbortController(), Promise.withResolvers<unknown>()];
     async function up(items: AsyncIterable<unknown>) {
       try {
         for await (const _ of items) caller.abort();

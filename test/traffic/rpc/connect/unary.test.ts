@@ -1,6 +1,5 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { answerMetadata, callMetrics, jsonCodec, RequestError, type CallContext } from '../../../../src/entries/rpc.ts';
 import { httpClient } from '../../../../src/entries/rpc/http.ts';
 import { STATUSES } from '../../../../src/traffic/rpc/status.ts';
@@ -192,9 +191,9 @@ describe('the limits of a unary Connect call', () => {
   });
 
   it("a call times out at its deadline, and its handler's signal is aborted", async () => {
-    const [time, begun] = [new VirtualTime(), deferred<AbortSignal>()];
+    const [time, begun] = [new VirtualTime(), Promise.withResolvers<AbortSignal>()];
     const { unary } = scene(
-      { one: (_, { signal }) => (begun.resolve(signal), deferred().promise) },
+      { one: (_, { signal }) => (begun.resolve(signal), Promise.withResolvers<void>().promise) },
       {},
       { clock: time.clock },
     );

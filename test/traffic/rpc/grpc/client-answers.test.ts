@@ -2,7 +2,6 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { meaningOf } from '../../../../src/entries/core.ts';
 import { implement, jsonCodec, RequestError, type Metadata } from '../../../../src/entries/rpc.ts';
 import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.ts';
@@ -226,7 +225,7 @@ describe('a server stream', () => {
 describe('a client stream', () => {
   /** Starts a server that reads the request and records whether it ended cleanly. */
   async function reading() {
-    const [begun, ended] = [deferred<unknown>(), deferred<unknown>()];
+    const [begun, ended] = [Promise.withResolvers<unknown>(), Promise.withResolvers<unknown>()];
     const served = await serveRawHttp2((stream) => {
       stream.on('data', begun.resolve).on('end', () => ended.resolve(stream.rstCode || 'whole'));
       stream.on('close', () => ended.resolve(stream.rstCode));
@@ -340,7 +339,7 @@ describe('onMetadata', () => {
   it('gets the headers of a stream before its first item', async () => {
     const [{ download }, got] = [
       await serveRawHttp2((stream) => stream.respond({ ...HEAD, region: 'a' })),
-      deferred<Metadata>(),
+      Promise.withResolvers<Metadata>(),
     ];
     void drain(download(1, { onMetadata: got.resolve }));
     expect(await got.promise).toMatchObject({ region: 'a' });

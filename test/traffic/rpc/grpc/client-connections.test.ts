@@ -1,7 +1,7 @@
 import { constants, type ClientHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred, Feed } from '../../../../src/base/waiting/index.ts';
+import { Feed } from '../../../../src/base/waiting/index.ts';
 import { RoundRobin } from '../../../../src/entries/balancer.ts';
 import { jsonCodec } from '../../../../src/entries/rpc.ts';
 import { grpcClient } from '../../../../src/entries/rpc/grpc.ts';
@@ -89,7 +89,7 @@ describe('a call that the server has not processed', () => {
   });
 
   it('resends its stream items on a retry, including an item that was still pending', async () => {
-    const second = deferred();
+    const second = Promise.withResolvers<void>();
     async function* items() {
       yield 1;
       await second.promise;

@@ -1,6 +1,5 @@
 import * as grpcJs from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { meaningOf } from '../../../../src/entries/core.ts';
 import { defineService, method, protobufCodec, type Metadata } from '../../../../src/entries/rpc.ts';
 import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.ts';
@@ -48,7 +47,7 @@ describe.each([
     });
 
     it('gets the answer to each item before it sends the next', async () => {
-      const [answered, sizes] = [OUT.map(() => deferred()), [] as unknown[]];
+      const [answered, sizes] = [OUT.map(() => Promise.withResolvers<void>()), [] as unknown[]];
       async function* requests() {
         for (const [at, size] of OUT.entries()) {
           yield { ...ofSize(IN[at]), responseParameters: [{ size }] };

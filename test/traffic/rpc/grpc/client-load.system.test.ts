@@ -1,7 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import { implement, protobufCodec } from '../../../../src/entries/rpc.ts';
 import { budget, isThorough } from '../../../support/budget.ts';
 import { serveRawHttp2, clientOf, drain, echo, failureOf, kinds } from './client-scene.ts';
@@ -47,7 +46,7 @@ describe.runIf(isThorough)('under load', () => {
   });
 
   it("cancelling more calls at once than Node.js 20's reset limit fails no other call", async () => {
-    const [answer, controller] = [deferred<number>(), new AbortController()];
+    const [answer, controller] = [Promise.withResolvers<number>(), new AbortController()];
     const write = () => answer.promise;
     const { grpc } = await serve({
       services: [implement(kinds, { write, read: write, upload: write, download: () => [], chat: () => [] })],

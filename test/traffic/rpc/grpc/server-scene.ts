@@ -1,4 +1,3 @@
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import * as rpc from '../../../../src/entries/rpc.ts';
 import { type GrpcServerOptions } from '../../../../src/entries/rpc/grpc.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
@@ -20,8 +19,8 @@ export async function start(
   run?: Run,
   more: Partial<rpc.RpcServerOptions> = {},
 ) {
-  const [clock, begun] = [new VirtualClock(), deferred<rpc.CallContext>()];
-  const seen = { sums: [] as unknown[], flooded: 0, floodEnded: deferred() };
+  const [clock, begun] = [new VirtualClock(), Promise.withResolvers<rpc.CallContext>()];
+  const seen = { sums: [] as unknown[], flooded: 0, floodEnded: Promise.withResolvers<void>() };
   const handlers = rpc.implement(service, {
     echo: (input) => input,
     run: (input, context) => (begun.resolve(context), run ? run(input, context) : new Promise(() => {})),

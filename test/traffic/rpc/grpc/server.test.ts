@@ -3,7 +3,6 @@ import { connect as connectHttp2, constants } from 'node:http2';
 import { connect } from 'node:net';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../../src/base/waiting/index.ts';
 import * as rpc from '../../../../src/entries/rpc.ts';
 import { openGrpcServer } from '../../../../src/entries/rpc/grpc.ts';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.ts';
@@ -264,7 +263,7 @@ describe('deadlines and cancellation', () => {
 
 describe('closing', () => {
   it('sends a GOAWAY at maxConnectionAgeMs, and finishes the open call', async () => {
-    const output = deferred<number>();
+    const output = Promise.withResolvers<number>();
     const { session, begun, clock } = await start({ maxConnectionAgeMs: 1000 }, () => output.promise);
     const answer = send(session, 's/run', frame(1));
     await begun;
@@ -277,7 +276,7 @@ describe('closing', () => {
   });
 
   it('sends a GOAWAY with the last accepted stream id, and finishes that call', async () => {
-    const output = deferred<number>();
+    const output = Promise.withResolvers<number>();
     const { grpc, session, begun } = await start({}, () => output.promise);
     const answer = send(session, 's/run', frame(1));
     await begun;

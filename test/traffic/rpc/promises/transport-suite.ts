@@ -1,6 +1,6 @@
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { deferred, onAbort } from '../../../../src/base/waiting/index.ts';
+import { onAbort } from '../../../../src/base/waiting/index.ts';
 import { RateLimiter } from '../../../../src/entries/resilience.ts';
 import {
   callMetrics,
@@ -279,7 +279,7 @@ export function testCallGuarantees(transport: RpcTestTransport): void {
   });
 
   it('delivers each stream item before the next is produced', async () => {
-    const arrived = deferred();
+    const arrived = Promise.withResolvers<void>();
     const { client, expectRecorded } = await scene(transport, () => oneThen(() => arrived.promise));
     const items: unknown[] = [];
     for await (const item of client.list(1)) arrived.resolve(void items.push(item));

@@ -3,7 +3,7 @@ import type { Cancel, Clock } from '../../../../base/core/clock.ts';
 import { crc32 } from '../../../../base/core/crc32.ts';
 import { isQuorateError, OverloadedError, TimeoutError } from '../../../../base/core/errors.ts';
 import type { NodeId } from '../../../../base/core/node-id.ts';
-import { deferred, unlessAborted, type Deferred } from '../../../../base/waiting/index.ts';
+import { unlessAborted } from '../../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../../io/requests/call-options.ts';
 import { openCall, type OpenCall } from '../../../../io/requests/open-calls.ts';
 import { proposalLostError, replacedError } from '../../../log/log-errors.ts';
@@ -80,7 +80,7 @@ export class ForwardedProposals<Result> {
   readonly #awaitingReply: AwaitedReplies<Proposal<Result>>;
   #pendingCount = 0;
   /** Set by `finish`, and resolved when the last pending proposal settles. */
-  #allSettled: Deferred | null = null;
+  #allSettled: PromiseWithResolvers<void> | null = null;
   #closeReason: Error | null = null;
   #cancelCheck: Cancel | undefined;
   /** The latest known contact with a leader. The state's own record is erased by `forgetLeader`. */
@@ -261,7 +261,7 @@ export class ForwardedProposals<Result> {
   /** Resolves when no proposal is pending, or when the signal aborts. Called once, when the node stops. */
   async finish(signal: AbortSignal): Promise<void> {
     if (this.#pendingCount === 0) return;
-    this.#allSettled = deferred();
+    this.#allSettled = Promise.withResolvers<void>();
     await unlessAborted(this.#allSettled.promise, signal).catch(() => {});
   }
 

@@ -3,7 +3,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/cor
 import { checkHandler } from '../../../../base/core/callback-results.ts';
 import { createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../../base/core/report.ts';
 import { systemRandom } from '../../../../base/core/system.ts';
-import { checkSignal, deferred, holdProcessUntil } from '../../../../base/waiting/index.ts';
+import { checkSignal, holdProcessUntil } from '../../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../../io/requests/traced.ts';
 import type { CallOptions } from '../../../../io/requests/call-options.ts';
 import { logOf, randomOf, createStoreReporter } from '../../background.ts';
@@ -186,7 +186,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     const copy: unknown = JSON.parse(toJson('input', input, this.#table.owner));
     const signal = checkSignal(options.signal) ?? new AbortController().signal;
     const record = { id, state: 'waiting', due, input: copy, attempts: 0 } as const;
-    const writeSettled = deferred();
+    const writeSettled = Promise.withResolvers<void>();
     const mayAdd = async (): Promise<boolean> => {
       if (await retryCall(this.#store, signal, () => this.#table.has(id, signal))) return false;
       await this.#quota.reserve(signal, writeSettled.promise);
