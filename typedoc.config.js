@@ -4,14 +4,24 @@ import { guides, sections } from './scripts/guides/manual.js';
 
 /**
  * A name that two entries export is described in the first. So machines are in `raft/core`, which leaves `raft` with what
- * programs need, and the root has only links.
- *
- * @param {string} source
+ * programs need, and the root has only links. The entries that are not listed follow these, in alphabetical order.
  */
-function rankOf(source) {
-  if (source === 'src/index.ts') return 2;
-  return /(raft|paxos)\/core\.ts$/.test(source) ? 0 : 1;
-}
+const FIRST = [
+  'raft/core',
+  'paxos/core',
+  'core',
+  'host',
+  'hashing',
+  'health/node',
+  'raft',
+  'coordination/etcd',
+  'transport/tcp',
+];
+const entryPoints = new Set([
+  ...FIRST.map((path) => `src/entries/${path}.ts`),
+  ...entries.slice(1).map(({ source }) => source),
+  'src/index.ts',
+]);
 
 /** The plugins that the site uses too. */
 export const sharedPlugins = [
@@ -26,7 +36,7 @@ export const sharedPlugins = [
 export default {
   name: 'quorate',
   tsconfig: 'tsconfig.build.json',
-  entryPoints: entries.map(({ source }) => source).sort((a, b) => rankOf(a) - rankOf(b)),
+  entryPoints: [...entryPoints],
   skipErrorChecking: true, // `npm run types` checks them
   out: 'docs/api',
   readme: 'scripts/reference/introduction.md',

@@ -11,7 +11,8 @@ const PLATFORM = `${COMMONJS_FOLDER}/platform.d.ts`;
 
 writeFileSync(
   PLATFORM,
-  `/// <reference lib="esnext.disposable" />
+  `/// <reference lib="es2024.promise" />
+/// <reference lib="esnext.disposable" />
 
 // These merge with the types of the DOM or of Node.js, and stand in for them in a project that has neither.
 interface AbortController {}

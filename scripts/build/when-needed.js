@@ -18,6 +18,7 @@ const settings = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfi
 const scripts = [
   'scripts/entries.js',
   'scripts/build/merge-chunks.js',
+  'scripts/build/prune-declarations.js',
   'scripts/build/describe-constructors.js',
   'scripts/build/declare-entries.js',
   'scripts/build/commonjs.js',

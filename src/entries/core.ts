@@ -42,7 +42,6 @@ export { reasonOf } from '../base/core/reason.ts';
 export { nextRandom, seededRandom, seedRandom, type RandomState } from '../base/core/random.ts';
 export { drained } from '../base/waiting/drained.ts';
 export { sleepInBackground as pause } from '../base/waiting/sleep.ts';
-export { isSealed, SEALED } from '../base/core/sealed.ts';
 export type {
   SchemaInput,
   SchemaIssue,

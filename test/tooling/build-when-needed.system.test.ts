@@ -46,9 +46,8 @@ function write(path: string, at: number, text = ''): void {
 }
 
 function writeManifest(build: string): void {
-  const exports = { '.': { default: './dist/index.js' } };
   const scripts = { build, 'build:code': 'touch ran-for-code' };
-  write('package.json', WRITTEN, JSON.stringify({ name: 'p', type: 'module', bin: {}, scripts, exports }));
+  write('package.json', WRITTEN, JSON.stringify({ name: 'p', type: 'module', bin: {}, scripts }));
 }
 
 /** Runs the script; returns its exit code and whether it built. */

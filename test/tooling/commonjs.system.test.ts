@@ -12,10 +12,9 @@ const requireAll = `[${entries.map(({ name }) => `require('${name}')`).join()}]`
 beforeAll(() => void install(project, packCheckout(project)), 600_000);
 afterAll(() => rmSync(project, { recursive: true, force: true }));
 
-it('every import path has the same export conditions, in the same order', () => {
+it('the subpaths have the export conditions of the root, in the same order', () => {
   const { exports } = JSON.parse(readFileSync('package.json', 'utf8')) as { exports: Record<string, unknown> };
-  for (const { subpath, key } of entries)
-    expect(JSON.stringify(exports[subpath])).toBe(JSON.stringify(exports['.']).replaceAll('index', key));
+  expect(JSON.stringify(exports['./*'])).toBe(JSON.stringify(exports['.']).replaceAll('index', 'entries/*'));
 });
 
 it('both formats have the same exports, with the same function and class names', () => {

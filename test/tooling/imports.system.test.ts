@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { build } from 'esbuild';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { entries } from '../../scripts/entries.js';
 import * as root from '../../src/index.ts';
 import { isThorough } from '../support/budget.ts';
 import { run } from './installed-package.ts';
@@ -35,6 +36,11 @@ it.each(await sharedNames())(
     expect(await bytesOf(name, 'dist/index.js')).toBeLessThan(1.01 * (await bytesOf(name, output)));
   },
 );
+
+it('the types of all entries compile without `skipLibCheck`, although their `@internal` parts are stripped', () => {
+  const options = ['--ignoreConfig', '--strict', '--module', 'nodenext', '--types', 'node'];
+  expect(typeErrors('.', [...options, ...entries.map(({ key }) => `dist/${key}.d.ts`)])).toEqual([]);
+});
 
 describe('with neither @types/node nor `skipLibCheck`', () => {
   function errorsOf(keys: readonly string[], lib: string): string[] {

@@ -114,7 +114,7 @@ export interface Channel {
   listen(listener: ChannelListener): () => void;
 }
 
-/** The messages that wait to be sent to one peer. @internal */
+/** The messages that wait to be sent to one peer. */
 export interface SendQueue {
   /** The size of the queue. A queue of messages that are not encoded counts each as one byte. */
   readonly queuedBytes: number;

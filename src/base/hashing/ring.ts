@@ -30,7 +30,7 @@ export abstract class Ring extends LaidOut {
     this.addAll(nodes);
   }
 
-  /** Adds the points of all nodes that have a weight, each with the index of its node in `nodes`. */
+  /** Adds the points of all nodes that have a weight, each with the index of its node in `nodes`. @internal */
   protected abstract addPoints(nodes: readonly string[], weights: readonly number[], points: PointList): void;
 
   /**

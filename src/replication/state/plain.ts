@@ -10,7 +10,7 @@ export type Plain<V> = { probe: true } extends PlainTest<V> ? V : PlainParts<V>;
 /** Requires each of the named functions to return a {@link Plain} result. */
 export type PlainResults<F> = { readonly [Name in keyof F]: PlainFunction<F[Name]> };
 
-/** Matches a function whose result is {@link Plain}. @internal */
+/** Matches a function whose result is {@link Plain}. */
 export type PlainFunction<F> =
   { probe: true } extends PlainTest<ResultOf<F>> ? unknown : (...args: never) => PlainParts<ResultOf<F>>;
 
@@ -23,8 +23,6 @@ type ResultOf<F> = F extends (...args: never) => infer Result ? Result : never;
  *
  * The direct test, `Flaws<V> extends never`, would break generic code: the compiler cannot evaluate it for a type
  * parameter, and requires values to match both branches. With this form, it checks only the true branch.
- *
- * @internal
  */
 export type PlainTest<V> = { readonly [Name in Flaws<V> & string]?: unknown };
 
@@ -86,8 +84,6 @@ type Flaws<V, Depth extends unknown[] = []> = V extends unknown
 /**
  * The plain subset of `V`: `string` for `string | Date`, and an array for an `Iterable`. Other parts become a type that
  * explains the compiler error.
- *
- * @internal
  */
 export type PlainParts<V, Depth extends unknown[] = []> = V extends unknown
   ? [Flaws<V, Depth>] extends [never]

@@ -15,7 +15,8 @@ export interface AddedJob {
   readonly children?: readonly { readonly queue: string; readonly id: string }[];
 }
 
-export function toAddedJob({ job, hasOwnId }: JobDraft, answer: AddResults[number]): AddedJob {
+export function toAddedJob(draft: JobDraft, answer: AddResults[number]): AddedJob {
+  const { job, hasOwnId } = draft;
   if (typeof answer === 'string') return { id: answer, isNew: answer === job.id };
   const added = { id: job.id, isNew: answer || !hasOwnId };
   if (job.children === null || !added.isNew) return added;

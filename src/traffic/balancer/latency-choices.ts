@@ -109,7 +109,7 @@ function timedLease(member: LatencyMember, recorder: LatencyRecorder): Lease {
 }
 
 /** The base class of strategies that compare two servers by latency times requests. */
-export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices<M> implements LatencyRecorder {
+export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices<M> {
   /** @internal */
   readonly now: () => number;
   readonly #decayMs: number;

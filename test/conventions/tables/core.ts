@@ -6,10 +6,10 @@ export default {
   'quorate/core': {
     plain: `BaseMachine ClosedError DURATIONS_MS EventQueue FEATURES Histogram Interruptible InvalidOptionError
       LinkedMap MAX_COUNT_BYTES MAX_NODE_ID_LENGTH MalformedError NOTHING NumberMap OverloadedError QuorateError
-      SEALED TimeoutError addEffect allocateBytes checkBoolean checkBytes checkClock checkFunction checkKey
+      TimeoutError addEffect allocateBytes checkBoolean checkBytes checkClock checkFunction checkKey
       checkList checkNodeId checkNumber checkOptionNames checkOptions checkRecord checkSchema checkSignal
       compactBytes copyBytes crc32 crc32Word describeIssues describeValue doubling formatAddress holdProcess
-      inMicrotask isBytes isCount isIdentity isNodeId isPlain isQuorateError isSealed isShortage isTemporary
+      inMicrotask isBytes isCount isIdentity isNodeId isPlain isQuorateError isShortage isTemporary
       joinBytes nextRandom nextUint32 onAbort onDeadline parseAddress pause 
       readCount readText reasonOf seedRandom seededRandom streamOf systemClock systemNow systemRandom
       systemSeed tell trySend wellFormed withAnySignal writeCount

@@ -82,7 +82,7 @@ export interface QueueStats extends Record<JobState, number>, Partial<Record<Top
   /** The retention limits for done jobs, as sent with the most recent claim. */
   keepDone?: Claim['keepDone'];
   /** Whether the worker of the last claim has set `keep.dead`. */
-  keepsDead?: Claim['keepsDead'];
+  keepsDead?: boolean | undefined;
   history?: History;
   /** A cursor in `finished`: the dead jobs up to it have been checked, and none of them was cancelled. */
   failedUntil?: string;

@@ -204,13 +204,8 @@ export function provenOutcome(state: PaxosCommitState, name: string): CommitDeci
 }
 
 /** Returns records that rebuild the durable part of the state. */
-export function* recordsOf({
-  transactions,
-  remembered,
-  aborted,
-  witnessed,
-  journal,
-}: PaxosCommitState): Generator<PaxosCommitRecord> {
+export function* recordsOf(state: PaxosCommitState): Generator<PaxosCommitRecord> {
+  const { transactions, remembered, aborted, witnessed, journal } = state;
   if (journal !== undefined) yield identityRecord(journal);
   for (const [transaction] of historyEntries(remembered)) {
     yield { type: 'forgotten', transaction, isCommitted: true };

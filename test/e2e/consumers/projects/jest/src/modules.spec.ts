@@ -1,9 +1,10 @@
 import { localGpid } from 'quorate/id/node';
 
-const subpaths = Object.keys(require('quorate/package.json').exports);
+const entries = require('node:path').join(require.resolve('quorate/package.json'), '../dist/entries');
+const files: string[] = require('node:fs').globSync('**/*.js', { cwd: entries });
 
-it.each(subpaths)('%s loads', (subpath) => {
-  expect(Object.keys(require(`quorate${subpath.slice(1)}`))).not.toEqual([]);
+it.each(['quorate', ...files.map((file) => `quorate/${file.replace(/\.js$/, '')}`)])('%s loads', (name) => {
+  expect(Object.keys(require(name))).not.toEqual([]);
 });
 
 it('jest.spyOn replaces an export', () => {
