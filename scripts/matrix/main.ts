@@ -1,79 +1,76 @@
 /**
- * Runs the tests on several Node versions, and smoke-tests the packed tarball on them and on Bun and Deno. Always
- * cleans up its processes and files.
+ * Installs the packed package, and tries it in the oldest Node.js that `engines` allows, in Bun and in Deno. The
+ * runtimes come from the npm registry. Exit codes: 0 success; 1 a check failed; 2 wrong arguments.
  */
-import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { ProcessRunner } from './children.ts';
-import { runEntry, type Outcome } from './entry.ts';
-import { parseOptions, type Options } from './options.ts';
-import { copyCheckout, makeProject } from './package.ts';
-import { MatrixProgress } from './progress.ts';
-import { formatProblems, hasPassed, table } from './report.ts';
+import { Argument, Command } from 'commander';
+import { Authority } from '../../examples/replicated-kv/certificates.ts';
+import manifest from '../../package.json' with { type: 'json' };
+import { entries } from '../entries.js';
+import { pack } from '../release/last.js';
 
-/** Signals that stop the run, with their conventional exit codes. */
-const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
+interface Runtime {
+  /** The npm package that provides the program. */
+  readonly spec: string;
+  /** The arguments that precede a script's path. */
+  readonly args: readonly string[];
+}
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
-const interruption = new AbortController();
-let interruptedWith: number | null = null;
+const RUNTIMES: Readonly<Record<string, Runtime>> = {
+  node: { spec: `node@${manifest.engines.node.replace('>=', '')}.0.0`, args: [] },
+  bun: { spec: 'bun', args: [] },
+  deno: { spec: 'deno', args: ['run', '--allow-all', '--quiet'] },
+};
 
-for (const [signal, exitCode] of Object.entries(SIGNALS))
-  process.on(signal, () => {
-    interruptedWith ??= exitCode;
-    interruption.abort();
-  });
+const TIMEOUT_MS = 120_000;
 
-/** Runs one runtime at a time, so that timing-sensitive tests do not disturb each other. */
-async function runMatrix(options: Options, folder: string, progress: MatrixProgress): Promise<Outcome[]> {
-  const [checkout, project, temporary] = ['checkout', 'project', 't'].map((name) => join(folder, name)) as [
-    string,
-    string,
-    string,
+const install = (cwd: string, ...args: readonly string[]): void =>
+  void execFileSync('npm', ['install', '--no-audit', '--no-fund', '--loglevel=error', ...args], { cwd });
+
+/** Creates a project that has the tarball and `ws` installed, with the programs and their certificates. */
+async function makeProject(project: string): Promise<void> {
+  const tarball = pack(join(import.meta.dirname, '../..'), project);
+  writeFileSync(join(project, 'package.json'), '{ "private": true }');
+  install(project, tarball, `ws@${manifest.devDependencies.ws}`);
+  cpSync(join(import.meta.dirname, 'programs'), project, { recursive: true });
+  const authority = await Authority.create();
+  const certificates = { a: await authority.issue('a'), b: await authority.issue('b') };
+  writeFileSync(join(project, 'certificates.json'), JSON.stringify(certificates));
+}
+
+/** Runs the programs in one runtime, and returns whether all passed. */
+function tryRuntime(name: string, project: string): boolean {
+  const { spec, args } = RUNTIMES[name]!;
+  const folder = join(project, name);
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ private: true, allowScripts: { [name]: true } }));
+  install(folder, spec);
+  const program = join(folder, 'node_modules/.bin', name);
+  const [version] = /\d+\.\d+\.\d+/.exec(execFileSync(program, ['--version'], { encoding: 'utf8' }))!;
+  const paths = entries.map((entry) => entry.name);
+  const calls = [
+    ['import.mjs', ...paths],
+    ['require.cjs', ...paths],
+    ['smoke.mjs', folder],
   ];
-  mkdirSync(temporary);
-  const children = new ProcessRunner(interruption.signal, temporary);
-  progress.say('packing a copy of the checkout');
-  copyCheckout(root, checkout);
-  await makeProject(checkout, project, children);
-  const outcomes: Outcome[] = [];
-  for (const runtime of options.runtimes) {
-    const outcome = await runEntry(runtime, {
-      checkout,
-      project,
-      temporary,
-      children,
-      quick: options.quick,
-      shard: options.shard,
-      say: (what) => progress.say(what),
-      tested: (files) => progress.tested(files),
-    });
-    progress.stop();
-    process.stderr.write(formatProblems(outcome));
-    if (options.json) process.stdout.write(`${JSON.stringify(outcome.row)}\n`);
-    outcomes.push(outcome);
-  }
-  return outcomes;
+  const results = calls.map((call) => {
+    const { status } = spawnSync(program, [...args, ...call], { cwd: project, stdio: 'inherit', timeout: TIMEOUT_MS });
+    console.log(`${status === 0 ? 'ok    ' : 'FAILED'} ${name} ${version}: ${call[0]}`);
+    return status === 0;
+  });
+  return results.every(Boolean);
 }
 
-async function main(): Promise<number> {
-  const options = parseOptions();
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-matrix-'));
-  chmodSync(folder, 0o755); // under root, PostgreSQL runs as another user
-  const progress = new MatrixProgress(root, options.shard?.count);
-  try {
-    const outcomes = await runMatrix(options, folder, progress);
-    if (!options.json) process.stdout.write(table(outcomes));
-    return hasPassed(outcomes, options.allowMissing) ? 0 : 1;
-  } catch (error) {
-    if (interruptedWith === null) process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
-    return interruptedWith ?? 1;
-  } finally {
-    progress.stop();
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
-  }
-}
+const names = Object.keys(RUNTIMES);
+const { args: chosen } = new Command('npm run matrix --')
+  .addArgument(new Argument('[runtimes...]', 'where to try the package; all by default').choices(names))
+  .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2))
+  .parse();
 
-process.exitCode = await main();
+using project = mkdtempDisposableSync(join(tmpdir(), 'quorate-matrix-'));
+await makeProject(project.path);
+const failed = (chosen.length > 0 ? chosen : names).filter((name) => !tryRuntime(name, project.path));
+process.exitCode = failed.length === 0 ? 0 : 1;

@@ -7,7 +7,7 @@ const REQUIREMENTS: readonly Requirement[] = [
   ['Linux', 'the supervisor reads /proc', /^test\/tools\/(supervisor\/|cli\/(supervise-|deploy\.))/],
   ['Linux', 'the supervisor reads /proc', /^test\/conventions\/.*\b(openAgent|AgentClient)\b/],
   ['Linux', 'it mounts or limits a disk', /\/file-journal-(disk|full)\.system\./],
-  ['Linux', 'the gate runs on Debian', /^test\/tooling\/(gate|matrix)\./],
+  ['Linux', 'the gate runs on Debian', /^test\/tooling\/gate\./],
   ['POSIX', 'it sends signals', /^test\/e2e\/process\/|\/app\/hosted\.system\./],
   [
     'POSIX',

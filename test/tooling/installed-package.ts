@@ -14,7 +14,6 @@ export function run(cwd: string, command: string, args: readonly string[]): stri
 /** Builds this checkout if needed, packs it into `folder`, and returns the tarball's path. */
 export function packCheckout(folder: string): string {
   run(root, process.execPath, ['scripts/build/when-needed.js']);
-  // Inside the checkout, `devEngines` makes npm refuse the older versions of Node.js that `npm run matrix` tests.
   run(folder, 'npm', ['pack', root, '--ignore-scripts', '--loglevel=error']);
   return join(
     folder,

@@ -3,9 +3,6 @@ import { describe, expect, it } from 'vitest';
 
 interface LockedPackage {
   readonly resolved?: string;
-  readonly dev?: boolean;
-  readonly devOptional?: boolean;
-  readonly engines?: { readonly node?: string };
 }
 
 interface Lockfile {
@@ -35,13 +32,6 @@ describe.each([
   it('contains no registry URLs, so that installs use the configured registry', () => {
     expect(Object.values(packages).filter(({ resolved }) => resolved !== undefined)).toEqual([]);
   });
-});
-
-it('no package that users install requires a Node.js major version above 20', () => {
-  const packages = Object.entries(read<Lockfile>('package-lock.json').packages);
-  const installed = packages.filter(([, { dev, devOptional }]) => !dev && !devOptional);
-  expect(installed.map(([name]) => name)).toContain('node_modules/p-retry');
-  expect(installed.filter(([, { engines }]) => /^\s*(>=?|\^)\s*2[1-9]/.test(engines?.node ?? ''))).toEqual([]);
 });
 
 it('dependencies have exact versions', () => {

@@ -30,7 +30,7 @@ describe('longSteps', () => {
   });
 
   it('has no step for a folder without tests', () => {
-    expect(longSteps(7, 'support/loader')).toEqual([]);
+    expect(longSteps(7, 'support/servers')).toEqual([]);
   });
 
   it('every simulation refers to an existing test folder', () => {

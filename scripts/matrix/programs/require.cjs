@@ -1,11 +1,3 @@
-/** Requires each entry point given as an argument, and prints its number of exports or its error. */
-/** @type {Record<string, number | string>} */
-const found = {};
-for (const name of process.argv.slice(2)) {
-  try {
-    found[name] = Object.keys(/** @type {object} */ (module.require(name))).length;
-  } catch (error) {
-    found[name] = String(error);
-  }
-}
-process.stdout.write(`${JSON.stringify(found)}\n`);
+/** Requires each entry point that is given as an argument. */
+for (const name of process.argv.slice(2))
+  if (Object.keys(module.require(name)).length === 0) throw new Error(`${name} exports nothing`);

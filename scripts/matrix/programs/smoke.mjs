@@ -1,9 +1,11 @@
 /**
  * The smoke test for each runtime. It runs as a user's code would, in a project with only the packed tarball installed.
- * Prints a JSON object that maps each check to `null` or an error. Its argument is a writable folder.
+ * Its argument is a writable folder.
  */
 import { strict as assert } from 'node:assert';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 
 /** Longer than any check needs on a slow machine. */
 const CHECK_MS = 20_000;
@@ -94,10 +96,10 @@ async function tls() {
   await exchange(await openTcpTransport({ id: 'a', ...options }), b);
 }
 
-/** Uses the browser client if the platform has a global `WebSocket`, as Node 22 and later do. */
+/** Connects the browser's client to the server for Node.js. */
 async function websocket() {
   const forNode = await import('quorate/transport/websocket/node');
-  const clientModule = 'WebSocket' in globalThis ? await import('quorate/transport/websocket') : forNode;
+  const clientModule = await import('quorate/transport/websocket');
   const b = await forNode.openWebSocketTransport({ id: 'b', cluster: CLUSTER, listen: LOOPBACK, secret: SECRET });
   const options = { id: 'a', cluster: CLUSTER, listen: null, addresses: { b: `${b.address}` }, secret: SECRET };
   await exchange(await clientModule.openWebSocketTransport(options), b);
@@ -134,6 +136,26 @@ async function journal() {
   }
   await second.close();
   assert.equal(found.join(' ').replace('one two', 'onetwo'), 'onetwo entry 3');
+}
+
+/** A POST reaches a server through the platform's `fetch`. */
+async function balancedFetch() {
+  const { balancedFetch } = await import('quorate/http');
+  const server = createServer((request, response) => request.pipe(response));
+  await once(server.listen(LOOPBACK), 'listening');
+  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
+  await using api = balancedFetch({ servers: [`http://127.0.0.1:${port}`] });
+  assert.equal(await (await api.fetch('/', { method: 'POST', body: 'echo' })).text(), 'echo');
+}
+
+/** A job takes a lock. Both track their callers with `AsyncLocalStorage`. */
+async function app() {
+  const { openApp } = await import('quorate/app');
+  const { Mutex } = await import('quorate/coordination');
+  await using app = await openApp('memory:');
+  const queue = app.jobs.queue('reports');
+  queue.work(() => new Mutex(app.store, 'report').run(() => 'done'));
+  assert.equal(await queue.result((await queue.add(null)).id), 'done');
 }
 
 /** @param {string[]} texts */
@@ -178,9 +200,11 @@ async function withTimeout(promise) {
   }
 }
 
-/** @type {Record<string, string | null>} */
-const results = {};
-for (const [name, check] of Object.entries({ election, hash, codec, id, tcp, tls, websocket, udp, worker, journal })) {
-  results[name] = await withTimeout(check()).then(() => null, String);
+let exitCode = 0;
+for (const check of [election, hash, codec, id, tcp, tls, websocket, udp, worker, journal, balancedFetch, app]) {
+  await withTimeout(check()).catch((error) => {
+    console.error(check.name, error);
+    exitCode = 1;
+  });
 }
-process.stdout.write(`${JSON.stringify(results)}\n`, () => process.exit(0));
+process.exit(exitCode); // a failed check may have left a socket open

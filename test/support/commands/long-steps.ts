@@ -44,8 +44,8 @@ const TEST_MINUTES = {
   tooling: 3,
 };
 
-/** The parts into which the two slowest checks are divided. The seed chooses one part of each. */
-const SHARDS = { matrix: 16, mutants: 8 };
+/** The parts into which the stored mutants are divided. The seed chooses one. */
+const MUTANT_SHARDS = 8;
 
 const SOAKS = [
   ...ENGINES.map((engine) => ({
@@ -81,7 +81,6 @@ function testSteps(seed: number, selected: string | undefined): LongStep[] {
  * @param selected - limits the steps to a folder under `test`, such as `services/jobs`
  */
 export function longSteps(seed: number, selected?: string): LongStep[] {
-  const shardOf = (count: number): string => `--shard ${(seed % count) + 1}/${count}`;
   const steps: LongStep[] = [
     ...testSteps(seed, selected),
     ...Object.entries(simulations).map(([name, { folder }]) => ({
@@ -97,9 +96,10 @@ export function longSteps(seed: number, selected?: string): LongStep[] {
     step('test:browser', 1, 'e2e/browser'),
     step('test:site', 5, 'tooling'),
     step('test:versions', 10, 'services/app'),
-    step('matrix', 8, 'tooling', shardOf(SHARDS.matrix)),
+    step('matrix', 2, 'tooling'),
   ];
-  if (selected === undefined) steps.push(step('mutants', 4, '', shardOf(SHARDS.mutants)));
+  if (selected === undefined)
+    steps.push(step('mutants', 4, '', `--shard ${(seed % MUTANT_SHARDS) + 1}/${MUTANT_SHARDS}`));
   else if (Object.keys(mutantsIn(selected)).length > 0)
     steps.push(step('mutants', 4, selected, `--folder ${selected}`));
   return steps.filter(({ folder }) => isWithin(folder, selected));

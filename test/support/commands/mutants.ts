@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
-import { parseShard, type Shard } from '../../../scripts/tests/shard.ts';
+import { parseShard, type Shard } from './shard.ts';
 import { allMutants, mutantsIn } from '../all-mutants.ts';
 import { copyProject, plantIn, type Mutant } from '../mutants.ts';
 import { SuiteRunner } from './suite-runner.ts';
