@@ -23,7 +23,7 @@ const newMember = async (name: string) => ({
   options: { id: 'a', directory: join(scratchOfProcess().directory, name) },
 });
 
-/** Restarts a member in plain Node.js, without a TypeScript loader. */
+/** Restarts a member in a process that loads nothing but the package. */
 async function restartLoad(): Promise<Load> {
   const { url, options } = await newMember('restarted');
   const program = `

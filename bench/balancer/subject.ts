@@ -102,7 +102,7 @@ function moleculer(name: 'RoundRobin' | 'Random' | 'Shard'): PickerFactory {
     const { default: library } = await import('moleculer');
     const broker = new library.ServiceBroker({ logger: false });
     const strategy = new library.Strategies[name](broker.registry, broker, { shardKey: 'key' });
-    const endpoints = names.map((id) => ({ id }));
+    const endpoints = names.map((id) => ({ id }) as never);
     const context = { params: { key: '' } };
     return (key) => {
       context.params.key = key;

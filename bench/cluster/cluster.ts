@@ -43,7 +43,7 @@ export class Cluster {
   #leader: NodeId | null = null;
 
   private constructor(options: ServerOptions, { flags }: Build) {
-    this.#execArgv = [...process.execArgv, ...flags]; // includes this process's TypeScript loader
+    this.#execArgv = [...process.execArgv, ...flags];
     this.#clients = new Clients(this.#execArgv);
     this.#options = options;
     this.#leaderKnown = new Promise((resolve) => (this.#resolveLeaderKnown = resolve));

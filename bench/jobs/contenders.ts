@@ -59,14 +59,14 @@ export async function bullmq(): Promise<JobQueue> {
 }
 
 export async function pgBoss(): Promise<JobQueue> {
-  const { default: PgBoss } = await import('pg-boss');
+  const { PgBoss } = await import('pg-boss');
   const boss = await new PgBoss(await durablePostgres()).start();
   atEnd(() => boss.stop({ graceful: false }));
   await boss.createQueue('q');
   const run = (sql: string) => boss.getDb().executeSql(sql, []);
   return {
     add: () => boss.send('q', INPUT),
-    addMany: (count) => boss.insert(repeat(count, { name: 'q', data: INPUT })),
+    addMany: (count) => boss.insert('q', repeat(count, { data: INPUT })),
     // Fetches in a loop, because pg-boss's own worker sleeps for at least 500 ms after each batch.
     async work(handler) {
       let isStopped = false;

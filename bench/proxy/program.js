@@ -1,5 +1,5 @@
 // `node program.js KIND SERVER` starts a server or proxy, and sends its port to the parent. Written in plain JavaScript
-// so that a TypeScript loader does not add to its memory.
+// so that type stripping does not add to its memory.
 import { Agent, createServer, request } from 'node:http';
 import { connect, createServer as createTcpServer } from 'node:net';
 

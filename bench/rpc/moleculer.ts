@@ -4,7 +4,7 @@ import type { Contender } from './contender.ts';
 
 /** Moleculer over its TCP transporter, with UDP discovery disabled. */
 function broker(nodeID: string, options: object): ServiceBroker {
-  const transporter = { type: 'TCP', options: { udpDiscovery: false, ...options } };
+  const transporter = { type: 'TCP' as const, options: { udpDiscovery: false, ...options } };
   return new ServiceBroker({ nodeID, transporter, logger: false });
 }
 

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { Agent, request, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { transformSync } from 'esbuild';
 import { expect, it, type TestContext } from 'vitest';
 import { isInstalled } from '../../support/servers/installed.ts';
 import { postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
@@ -27,11 +28,15 @@ it('the recipes and their tests type-check', { timeout: 300_000 }, () => {
 /** Starts a recipe as a child process and waits until it responds. */
 async function start(recipe: string, { expect, onTestFinished }: TestContext, more: Record<string, string> = {}) {
   const [port] = await freePorts(1);
-  const env = { ...process.env, ...more, PORT: String(port), TSX_TSCONFIG_PATH: 'test/e2e/frameworks/tsconfig.json' };
-  const child = spawn(process.execPath, ['--disable-warning=DEP0205', '--conditions=quorate-source', `${RECIPES}/${recipe}.ts`], {
+  const env = { ...process.env, ...more, PORT: String(port) };
+  const child = spawn(process.execPath, ['--conditions=quorate-source', '--input-type=module'], {
+    cwd: RECIPES,
     env,
-    stdio: ['ignore', 'ignore', 'pipe'],
+    stdio: ['pipe', 'ignore', 'pipe'],
   });
+  // Node.js cannot run the decorators of NestJS.
+  const tsconfigRaw = { compilerOptions: { experimentalDecorators: true } };
+  child.stdin.end(transformSync(readFileSync(`${RECIPES}/${recipe}.ts`, 'utf8'), { loader: 'ts', tsconfigRaw }).code);
   onTestFinished(() => void child.kill('SIGKILL'));
   const ended = Promise.all([once(child, 'exit'), text(child.stderr)]).then(([[code, signal], errors]) => ({
     end: String(signal ?? code),

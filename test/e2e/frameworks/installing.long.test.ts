@@ -80,7 +80,7 @@ describe('a bundle of every entry point, without optional packages', () => {
   });
 
   it('runs and names the missing package when built by webpack', () => {
-    const pack = `require('webpack')({ mode: 'none', target: 'node20', entry: './main.mjs' }, (error, stats) =>
+    const pack = `require('webpack')({ mode: 'none', target: 'node26', entry: './main.mjs' }, (error, stats) =>
       console.log(error ?? stats.compilation.errors.join('\\n')));`;
     const { project, node } = createProject({ ...files, 'pack.cjs': pack }, { webpack: 'webpack' });
     expect(node('pack.cjs')).toBe('\n');
