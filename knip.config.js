@@ -10,6 +10,7 @@ export default {
         'scripts/matrix/programs/*',
         'scripts/{build/when-needed,tests/count,site/plugin}.js',
         'typedoc.site.js',
+        'docs/pictures/draw-*.ts',
         'examples/*/main.ts',
         'examples/seats/{serve,page/page}.ts',
         'test/**/*.test.ts',

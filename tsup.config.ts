@@ -31,8 +31,5 @@ export default defineConfig({
       },
     },
   ],
-  esbuildPlugins: [
-    filesOfThePage,
-    mergeChunks,
-  ],
+  esbuildPlugins: [filesOfThePage, mergeChunks],
 });

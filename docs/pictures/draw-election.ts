@@ -44,13 +44,15 @@ let now = 0;
 
 /** The smallest host that keeps the contract: effects wait for the writes that they name. */
 class Server {
+  readonly id: NodeId;
   readonly machine: RaftMachine;
   #written = 0;
   #stored = 0;
   #held: { after: number; release: () => void }[] = [];
   #wakeAt = Infinity;
 
-  constructor(readonly id: NodeId) {
+  constructor(id: NodeId) {
+    this.id = id;
     const options = { id, electionTimeoutMs: 100, heartbeatIntervalMs: 50, seed: 2 };
     const state = initialState(options);
     replay(state, { type: 'configuration', index: 1, term: 1, data: configurationOf(voters) });

@@ -16,7 +16,7 @@ export class ChildProgram {
 
   /** Starts the child, sends it `task`, and resolves with its first message. */
   async start(task: Serializable): Promise<unknown> {
-    // Standard output is reserved for the parent. `fork` passes on this process's TypeScript loader.
+    // Standard output is reserved for the parent.
     const child = (this.#child = fork(this.#file, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] }));
     child.send(task, () => {});
     const ended = once(child, 'exit').then(() => Promise.reject(new Error('a process ended as it started')));

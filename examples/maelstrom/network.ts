@@ -72,7 +72,6 @@ export class Network implements AsyncDisposable {
   }
 
   #start(id: string, program: URL): void {
-    // `execArgv` passes on this process's TypeScript loader.
     const args = [...process.execArgv, fileURLToPath(program)];
     const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
     child.on('exit', () => this.#fail(new ExampleError(`${id} has exited`)));

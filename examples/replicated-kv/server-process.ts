@@ -31,7 +31,7 @@ export class ServerProcess {
   constructor(id: NodeId, directory: string, reportFailure: (error: Error) => void) {
     this.#id = id;
     this.#directory = directory;
-    // Standard output is reserved for the demo. `fork` passes on this process's TypeScript loader.
+    // Standard output is reserved for the demo.
     this.#child = fork(SERVER, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
     this.#exited = new Promise((resolve) => this.#child.once('exit', resolve).once('error', resolve));
     this.#child.on('message', (message: FromServer) => {

@@ -46,7 +46,7 @@ export class Fleet {
   }
 
   async #start(port: number, version: Version): Promise<string> {
-    // Standard output is reserved for the client. `fork` passes on this process's TypeScript loader.
+    // Standard output is reserved for the client.
     const child = fork(SERVER, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
     child.send({ port, ...version }, () => {});
     const [answer] = (await Promise.race([once(child, 'message'), ended(child)])) as [FromServer];

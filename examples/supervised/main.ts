@@ -49,7 +49,6 @@ function openClusterAgent(
     mkdirSync(join(versions, version), { recursive: true });
     writeFileSync(join(versions, version, 'version.json'), JSON.stringify({ failsAfterMs }));
   }
-  // Members reuse this process's TypeScript loader.
   const node = [process.execPath, ...process.execArgv];
   const program = (id: string) => ({
     command: [...node, MEMBER, id, join(folder, `member-${id}`), JSON.stringify(members), versions],

@@ -4,12 +4,7 @@ import { posix } from 'node:path';
 import { entries } from '../../scripts/entries.js';
 
 /** Every test depends on these files, and on what they import. */
-const SHARED = [
-  'package.json',
-  'package-lock.json',
-  'vitest.config.ts',
-  'test/support/setup.ts',
-];
+const SHARED = ['package.json', 'package-lock.json', 'vitest.config.ts', 'test/support/setup.ts'];
 
 const IMPORT = /^(?:import|export) (?!type )(?:([^';]*?) from )?'([^']+)'|\bimport\('([^']+)'\)/gm;
 

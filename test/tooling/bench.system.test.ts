@@ -147,5 +147,7 @@ describe('npm run bench', () => {
 });
 
 function bench(args: readonly string[]): { status: number | null; stdout: string; stderr: string } {
-  return spawnSync(process.execPath, ['--conditions=quorate-source', 'scripts/bench/main.ts', ...args], { encoding: 'utf8' });
+  return spawnSync(process.execPath, ['--conditions=quorate-source', 'scripts/bench/main.ts', ...args], {
+    encoding: 'utf8',
+  });
 }

@@ -20,7 +20,7 @@ it('each known limit appears once in the guides', () => {
 
 it('an API page says stable if its import path is listed, and beta otherwise', () => {
   expect(describeStability('quorate/raft')).toContain('**Stable.**');
-  expect(describeStability('quorate')).toContain('**Beta.**');
+  expect(describeStability('quorate/jobs')).toContain('**Beta.**');
   for (const path of importPaths)
     expect(describeStability(path)).toContain(stablePaths.includes(path) ? '**Stable.**' : '**Beta.**');
 });

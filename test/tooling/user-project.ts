@@ -3,7 +3,6 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import ts from 'typescript';
 import { typeErrors } from './type-errors.ts';
 
 /** A temporary consumer project that links to the built package and to this repository's dependencies. */
@@ -35,8 +34,8 @@ export class UserProject {
   /** Runs a TypeScript program in an empty folder. Rejects unless it exits on its own with code 0. */
   async run(code: string, env: NodeJS.ProcessEnv = {}): Promise<{ stdout: string; stderr: string }> {
     const cwd = mkdtempSync(join(this.#folder, 'run-'));
-    this.#transpile(cwd, 'program.mjs', code);
-    return promisify(execFile)(process.execPath, ['program.mjs'], {
+    this.#write(cwd, 'main.ts', code);
+    return promisify(execFile)(process.execPath, ['main.ts'], {
       cwd,
       // Reading extra certificates takes longer than most of these programs, and none needs them.
       env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, ...env },
@@ -46,14 +45,11 @@ export class UserProject {
     });
   }
 
-  /** Writes a module as JavaScript, along with the modules that it imports. */
-  #transpile(folder: string, file: string, code: string): void {
-    const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
-    writeFileSync(join(folder, file), ts.transpileModule(code, { compilerOptions }).outputText);
-    for (const [, name] of code.matchAll(/ from '\.\/([\w-]+)\.js'/g)) {
-      const imported = this.importable.get(`${name}.ts`);
-      if (imported !== undefined) this.#transpile(folder, `${name}.js`, imported);
-    }
+  /** Writes a module, along with the modules that it imports. */
+  #write(folder: string, file: string, code: string): void {
+    writeFileSync(join(folder, file), code);
+    for (const [, name] of code.matchAll(/ from '\.\/([\w-]+\.ts)'/g))
+      this.#write(folder, name!, this.importable.get(name!)!);
   }
 
   /** Removes the project folder. */

@@ -99,10 +99,10 @@ async function tls() {
 /** Connects the browser's client to the server for Node.js. */
 async function websocket() {
   const forNode = await import('quorate/transport/websocket/node');
-  const clientModule = await import('quorate/transport/websocket');
+  const forBrowsers = await import('quorate/transport/websocket');
   const b = await forNode.openWebSocketTransport({ id: 'b', cluster: CLUSTER, listen: LOOPBACK, secret: SECRET });
-  const options = { id: 'a', cluster: CLUSTER, listen: null, addresses: { b: `${b.address}` }, secret: SECRET };
-  await exchange(await clientModule.openWebSocketTransport(options), b);
+  const options = { id: 'a', cluster: CLUSTER, addresses: { b: `${b.address}` }, secret: SECRET };
+  await exchange(await forBrowsers.openWebSocketTransport(options), b);
 }
 
 async function udp() {

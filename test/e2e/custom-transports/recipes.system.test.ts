@@ -41,7 +41,7 @@ async function createProject(library: string): Promise<string> {
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     tsconfig: 'tsconfig.json',
     nodePaths: [resolve('test/e2e/custom-transports/node_modules'), resolve('node_modules')],
     banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },

@@ -84,6 +84,6 @@ describe.runIf(isInstalled('chromium'))('the web page of the seats example', () 
 
     type('quit');
     expect(await ended).toEqual({ code: 0, stderr: '' });
-    expect(readdirSync(temporary).filter((name) => !name.startsWith('tsx-'))).toEqual([]); // ignore tsx's cache
+    expect(readdirSync(temporary)).toEqual([]);
   });
 });

@@ -21,7 +21,7 @@ export interface BundleOptions {
 
 /**
  * Bundles programs and their imports into a folder. `NAME.ts` becomes `NAME.mjs`, and references between sibling
- * programs are rewritten to match. A bundle starts in 0.1 s, seven times faster than through the TypeScript loader.
+ * programs are rewritten to match. A bundle starts several times faster than the sources.
  */
 export async function bundle(
   folder: string,
@@ -35,7 +35,7 @@ export async function bundle(
     format: 'esm',
     outExtension: () => ({ js: '.mjs' }),
     platform: 'node',
-    target: 'es2022',
+    target: 'node26',
     removeNodeProtocol: false,
     noExternal: [/.*/],
     banner: { js: "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);" },

@@ -207,7 +207,9 @@ describe('development checks with `onWarning`', () => {
 
   it('warns once about a bug in a command, with its source line', () => {
     const warnings = warningsOf((values) => (values.get('none') as Order).count);
-    expect(warnings).toMatchObject([{ code: 'function-failed', message: expect.stringContaining('machine.test.ts:') }]);
+    expect(warnings).toMatchObject([
+      { code: 'function-failed', message: expect.stringMatching(/machine\.test\.ts\S*:\d+/) },
+    ]);
   });
 
   it.each<[string, () => unknown]>([

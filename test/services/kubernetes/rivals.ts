@@ -75,7 +75,9 @@ export async function startOurs({ port, ca }: KubernetesServer, name: string, to
   const program = fileURLToPath(new URL('candidate-process.ts', import.meta.url));
   const options = JSON.stringify({ url: `https://127.0.0.1:${relay.port}`, ca, token, name, ttlMs: TTL_MS });
   const start = () =>
-    spawn(process.execPath, ['--conditions=quorate-source', program, options], { stdio: ['ignore', 'pipe', 'inherit'] });
+    spawn(process.execPath, ['--conditions=quorate-source', program, options], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
   return new Rival(relay, start, (line, terms) => {
     const event = JSON.parse(line) as { from: number; token: string } | { to: number };
     if ('to' in event) endTerm(terms, event.to);

@@ -5,8 +5,8 @@ import { build } from 'tsup';
 import { filesOfThePage } from '../../../scripts/build/files-of-the-page.js';
 
 /**
- * Bundles a worker into one plain JavaScript file and returns its path. CPU-bound workers run 25% faster this way than
- * through the TypeScript loader, which sets the name of every closure as it is created.
+ * Bundles a worker into one plain JavaScript file and returns its path. It starts several times faster than
+ * its sources, which matters where processes are killed and restarted.
  *
  * The file is removed when this process exits or is interrupted.
  */
@@ -27,7 +27,7 @@ export async function bundledWorker(source: string): Promise<string> {
     format: 'esm',
     outExtension: () => ({ js: '.mjs' }),
     platform: 'node',
-    target: 'es2022',
+    target: 'node26',
     noExternal: [/.*/],
     esbuildPlugins: [filesOfThePage],
     banner: { js: "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);" },

@@ -15,7 +15,7 @@ export interface LoadSample {
 
 /** The time at which the cache is cleared, simulating a restart. */
 export const EMPTIED_SECOND = 1;
-const SECONDS = 12;
+export const SECONDS = 12;
 const REQUESTS_PER_SECOND = 2000;
 /** The source's capacity: 400 loads a second. */
 const [WORKERS, LOAD_MS] = [20, 50];

@@ -76,7 +76,7 @@ describe('the state of an embedded store', () => {
       of.query('leasesAfter', 0),
     ];
     expect(all(restored)).toEqual(all(log));
-    for (const of of [log, restored]) of.all(['revoke', '12'], ['grant', 5, '99'], ['compact', 6]);
+    for (const member of [log, restored]) member.all(['revoke', '12'], ['grant', 5, '99'], ['compact', 6]);
     expect(all(restored)).toEqual(all(log));
   });
 });

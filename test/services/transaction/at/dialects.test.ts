@@ -161,7 +161,7 @@ describe('AT in PostgreSQL', () => {
 
   it('reads the columns of the table, its images and its locks', async () => {
     const { query, values } = scriptedDatabase('postgres');
-    for (const of of ['table', 'undo', 'lock'] as const) await postgres.columns(query, table, of);
+    for (const kind of ['table', 'undo', 'lock'] as const) await postgres.columns(query, table, kind);
     expect(values).toEqual([table.sql, table.undo, table.lock].map((name) => [name, table.undo]));
   });
 

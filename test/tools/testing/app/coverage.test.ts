@@ -58,7 +58,7 @@ it.each([
     throw new Error('failed');
   }
   await expect(exploreFaults(scenario, { replay: `crash at ${point} #1` })).rejects.toThrow(
-    new RegExp(`\nWhere: ${where.replace(/\w+$/, '(\\w+\\.)?$&')} .*coverage.test.ts:\\d+`),
+    new RegExp(`\nWhere: ${where.replace(/\w+$/, '(\\w+\\.)?$&')} .*coverage.test.ts\\S*:\\d+`),
   );
 });
 

@@ -25,7 +25,7 @@ function block(guide: string, text: string): string {
 async function print(machine: string): Promise<string> {
   writeFileSync(join(folder, 'highest.ts'), machine);
   const program = join(folder, 'program.ts');
-  writeFileSync(program, block('explorer.md', './highest.js'));
+  writeFileSync(program, block('explorer.md', './highest.ts'));
   await bundle(folder, [program]);
   return execFileSync(process.execPath, [join(folder, 'program.mjs')], { encoding: 'utf8', timeout: 60_000 }).trim();
 }
