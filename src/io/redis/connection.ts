@@ -60,6 +60,7 @@ export function createDial(Client: RedisClient, { tls, report, lua, letsProcessE
         retryStrategy: null,
         disconnectTimeout: 0,
         enableReadyCheck: false, // the check needs a permission that many users lack
+        maintNotifications: 'disabled', // on a notification, the client would refuse commands and replace its socket
         keepAlive: KEEP_ALIVE_MS,
         scripts: { quorate: { lua } },
       });

@@ -75,6 +75,12 @@ describe('ScriptClient', () => {
     expect(clients[0]!.stream.unref).toHaveBeenCalled();
   });
 
+  it('disables maintenance notifications, on which the driver would replace its socket', async () => {
+    const { client, clients } = open();
+    await client.run([]);
+    expect(clients[0]!.args[1]).toMatchObject({ maintNotifications: 'disabled' });
+  });
+
   it('uses only `sentinelPassword` for sentinels', () => {
     const { address } = open('redis+sentinel://s/main', { password: 'a', sentinelPassword: 'b' }).settings;
     expect([address.urlOf('p'), ...address.sentinelUrlsOf('s')]).toEqual(['redis://:a@p', 'redis://:b@s']);
