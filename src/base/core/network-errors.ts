@@ -24,9 +24,9 @@ const BAD_CERTIFICATE =
 const BAD_HANDSHAKE =
   /handshake|certificate|unknown.ca|unrecognized.name|version|packet.length|(unsupported|no|application).protocol|no.(shared.)?cipher|key.too.small|dh.param|insufficient.security/i;
 
-/** Codes of a connection that broke or timed out. */
+/** Codes of a connection or HTTP/2 stream that broke or timed out. */
 export const CONNECTION_LOST =
-  /^(ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|UND_ERR_(SOCKET|\w+_TIMEOUT))$/;
+  /^(ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|UND_ERR_(SOCKET|INFO|\w+_TIMEOUT)|ERR_HTTP2_(STREAM|SESSION)_ERROR)$/;
 
 /** Whether a platform error means that a request failed to connect, lost its connection, timed out or was aborted. */
 export function isInterruption(error: PlatformError): boolean {

@@ -91,6 +91,9 @@ describe('error classification', () => {
   it.each([
     [wrapped(refused), 'not-taken', 'failed'],
     [wrapped(systemError('UND_ERR_SOCKET')), 'no-answer', 'unknown'],
+    [wrapped(systemError('UND_ERR_INFO')), 'no-answer', 'unknown'],
+    [wrapped(systemError('ERR_HTTP2_STREAM_ERROR')), 'no-answer', 'unknown'],
+    [wrapped(systemError('ERR_HTTP2_SESSION_ERROR')), 'no-answer', 'unknown'],
     [systemError('EHOSTUNREACH', { syscall: 'read' }), 'no-answer', 'unknown'],
     [new DOMException('late', 'TimeoutError'), 'no-answer', 'unknown'],
     [AbortSignal.abort().reason, 'stopped', 'unknown'],
