@@ -19,7 +19,11 @@ export interface EngineTlsOptions {
   readonly cert?: string | Uint8Array;
   /** The private key of `cert`, not encrypted. @defaultValue none */
   readonly key?: string | Uint8Array;
-  /** The name that the server's certificate must have. @defaultValue the host in the server's address */
+  /**
+   * The host name that the server's certificate must have. It cannot be an IP address.
+   *
+   * @defaultValue the host in the server's address
+   */
   readonly servername?: string;
 }
 
@@ -37,8 +41,7 @@ export function checkEngineTls(tls: boolean | EngineTlsOptions = false): EngineT
   if (typeof tls === 'boolean') return tls ? {} : null;
   const { ca, cert, key, servername } = checkOptions('tls', tls, 'true, or an object { ca, cert, key }');
   checkOptionKeys('tls', tls, 'ca cert key servername');
-  if (servername !== undefined && typeof servername !== 'string')
-    throw new InvalidOptionError('tls.servername', servername, 'the name in the certificate of the server');
+  checkServerName(servername);
   const hasIdentity = cert !== undefined || key !== undefined;
   return {
     ...(ca !== undefined && { ca: checkPem('tls.ca', ca, 'CERTIFICATE'), allowPartialTrustChain: true }),
@@ -46,6 +49,13 @@ export function checkEngineTls(tls: boolean | EngineTlsOptions = false): EngineT
     ...(hasIdentity && { key: checkPem('tls.key', key, 'PRIVATE KEY') }),
     ...(servername !== undefined && { servername }),
   };
+}
+
+/** Validates `tls.servername`. Node.js would throw for an IP address only when it connects. @throws InvalidOptionError */
+export function checkServerName(servername: unknown): void {
+  if (servername === undefined || (typeof servername === 'string' && !/^\d+(\.\d+){3}$|:/.test(servername))) return;
+  const allowed = "a host name in the server's certificate, not an IP address; leave it out to verify the address";
+  throw new InvalidOptionError('tls.servername', servername, allowed);
 }
 
 function checkPem(option: string, pem: unknown, label: string): string {

@@ -16,6 +16,14 @@ describe("a store's `tls` option", () => {
     expect(() => checkEngineTls({ ca: '/etc/ssl/ca.pem' })).toThrow(/tls\.ca.*not its path/);
   });
 
+  it.each(['127.0.0.1', '::1', '[::1]'])('refuses the IP address %s as `servername`', (servername) => {
+    expect(() => checkEngineTls({ servername })).toThrow(/tls\.servername.*not an IP address/);
+  });
+
+  it('accepts a `servername` that only begins like an IP address', () => {
+    expect(checkEngineTls({ servername: '10.0.0.1.example' })).toEqual({ servername: '10.0.0.1.example' });
+  });
+
   it('refuses a certificate without its key', () => {
     expect(() => checkEngineTls({ cert: pemBlock('CERTIFICATE') })).toThrow(/tls\.key/);
   });

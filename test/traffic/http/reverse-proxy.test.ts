@@ -291,6 +291,11 @@ describe('connections to servers', () => {
     expect(server.accepted).toBe(3);
   });
 
+  it('cannot have an IP address as `tls.servername`', () => {
+    const options = { servers: ['https://127.0.0.1:1'], tls: { servername: '127.0.0.1' } };
+    expect(() => reverseProxy(options)).toThrow(/tls\.servername.*not an IP address/);
+  });
+
   it("use TLS for https, and verify the server's certificate", async () => {
     const authority = await Authority.create('test');
     const { cert, key } = await authority.identity('localhost');

@@ -13,6 +13,7 @@ import {
 import { reasonOf } from '../../../base/core/reason.ts';
 import { decoder } from '../../../base/core/utf8.ts';
 import { isBackgroundSignal } from '../../../base/waiting/index.ts';
+import { checkServerName } from '../../../io/client/tls.ts';
 import type { HealthCheck } from '../health-checks.ts';
 import { HealthCheckError, createTargetResolver } from './checks.ts';
 
@@ -52,6 +53,7 @@ export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {
   const { path = '/', method = 'GET', headers = {}, tls, address } = checkOptions('options', options);
   checkOptionKeys('httpCheck', options, 'path method headers tls address expectedStatus bodyMatch maxBodyBytes');
   checkTlsKeys(tls);
+  checkServerName(tls?.servername);
   const target = createTargetResolver(address);
   checkRequest(method, path, headers);
   const validateResponse = createResponseValidator(options);

@@ -17,6 +17,7 @@ import {
 import { createWarnOnce, resolveOnError, reporter, type WarnOnce } from '../../../base/core/report.ts';
 import { canonicalIp } from '../../../base/id/ip.ts';
 import { Deadlines, onAbort, waitAtMost } from '../../../base/waiting/index.ts';
+import { checkServerName } from '../../../io/client/tls.ts';
 import { trustedProxies } from '../../balancer/keys/client-address.ts';
 import type { HttpRequest } from '../../balancer/keys/http-request.ts';
 import { ABORTED } from '../../balancer/layers/attempts.ts';
@@ -87,6 +88,7 @@ export class ProxyHost {
     checkOptionKeys('reverseProxy', options, OPTION_KEYS);
     const { sticky, tls, signal, ...poolOptions } = options;
     checkTlsKeys(tls, options);
+    checkServerName(tls?.servername);
     const { trustedProxies: trusted = [], errorPage: page = errorPage, silenceTimeoutMs = 300_000 } = options;
     this.silenceTimeoutMs = checkNumber('silenceTimeoutMs', silenceTimeoutMs, { min: 1 });
     this.preserveHost = checkBoolean('preserveHost', options.preserveHost ?? true);

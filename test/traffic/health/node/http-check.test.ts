@@ -232,6 +232,10 @@ describe('httpCheck', () => {
     while (getEventListeners(signal, 'abort').length > 0) await new Promise((resolve) => setImmediate(resolve));
   });
 
+  it('refuses an IP address as `tls.servername`', () => {
+    expect(() => httpCheck({ tls: { servername: '127.0.0.1' } })).toThrow(/tls\.servername.*not an IP address/);
+  });
+
   it('passes over TLS when the certificate is trusted, and only then', async () => {
     const authority = await Authority.create('an authority');
     const { cert, key, ca } = await authority.issue('node.example');
