@@ -50,6 +50,7 @@ const packages = {
 const platformFiles = [
   ...nodeFiles,
   'src/io/{transport,storage}/**/*.ts',
+  'src/io/client/platform-fetch.ts',
   'src/io/requests/traced.ts',
   'src/io/sql/url-{security,tls}.ts',
   'src/tools/inspect/**/*.ts',
@@ -68,6 +69,7 @@ const platformNames = [
 ];
 const portable = 'This file runs anywhere, and other platforms do not have this.';
 const anywhere = 'Not below the edges: take a Clock, a random function or another seam, so that a simulation can.';
+const globalFetch = { name: 'fetch', message: 'Use platformFetch of io/client, which avoids HTTP/2.' };
 const wholeMath = { selector: "Identifier[name='Math']:not(MemberExpression > .object)", message: anywhere };
 
 /** @param {string} object @param {string} names */
@@ -87,6 +89,7 @@ const rawForms = [
     "BinaryExpression[operator='*'] > BinaryExpression[operator='**'][left.value=2][right.type!='Literal']",
     'backOffMs or doubled of base/waiting',
   ],
+  [`CallExpression > ${member('globalThis', 'fetch')}.callee`, 'platformFetch of io/client'],
   [callOf('queueMicrotask'), 'inMicrotask of base/core'],
   [callOf('emitWarning'), 'reporter or warn of base/core'],
   [callOf('checkOptionNames'), 'checkOptionKeys of base/core'],
@@ -95,6 +98,7 @@ const rawForms = [
   ["MethodDefinition[key.type='PrivateIdentifier'] Super", 'a private field with an arrow function'],
 ].map(([selector, replacement]) => ({ selector, message: `Use ${replacement}.` }));
 const homes = [
+  'src/io/client/platform-fetch.ts',
   'src/base/waiting/*.ts',
   'src/base/core/{system,report,histogram,call-listener}.ts',
   'src/tools/testing/conformance/clock.ts',
@@ -173,11 +177,16 @@ export default defineConfig(
     files: platformFiles,
     ignores: memberFiles,
     rules: {
-      'no-restricted-globals': ['error', ...nodeNames.map((name) => ({ name, message: portable }))],
+      'no-restricted-globals': ['error', globalFetch, ...nodeNames.map((name) => ({ name, message: portable }))],
       'no-restricted-properties': 'off',
     },
   },
-  { files: nodeFiles, ignores: memberFiles, rules: { 'no-restricted-globals': 'off', ...importsOnly(['node:.*']) } },
+  {
+    files: nodeFiles,
+    ignores: memberFiles,
+    rules: { 'no-restricted-globals': ['error', globalFetch], ...importsOnly(['node:.*']) },
+  },
+  { files: ['src/io/client/platform-fetch.ts'], rules: { 'no-restricted-globals': ['error', ...nodeNames] } },
   ...Object.entries(packages).map(([files, names]) => ({ files: [files], rules: importsOnly(names) })),
   { files: ['src/replication/state/calls/log-platform.ts'], rules: { 'no-restricted-syntax': ['error', ...rawForms] } },
   { files: ['src/base/core/error-table.ts'], rules: { 'max-lines-per-function': 'off' } },

@@ -130,6 +130,16 @@ describe('lint rules for APIs that have a project wrapper', () => {
     expect(await rulesBrokenBy('src/base/waiting/shutdown.ts', code)).toEqual([]);
   });
 
+  it.each([
+    ["await fetch('/');", globals],
+    ['export const send: unknown = fetch;', globals],
+    ["await globalThis.fetch('/');", syntax],
+  ])('allows %j only in platform-fetch.ts', async (code, rule) => {
+    for (const file of ['tools/supervisor/agent/archive', 'traffic/http/redirects', 'traffic/rpc/http/client'])
+      expect(await rulesBrokenBy(`src/${file}.ts`, code)).toContain(rule);
+    expect(await rulesBrokenBy('src/io/client/platform-fetch.ts', code)).toEqual([]);
+  });
+
   it('allows `2 ** n` in a constant size', async () => {
     expect(await rulesBrokenBy('src/io/storage/memory.ts', 'export const bytes: number = 4 * 2 ** 20;')).toEqual([]);
   });

@@ -6,10 +6,11 @@ import type { ReadyOptions } from '../../io/requests/ready-options.ts';
 import { callListeners } from '../../base/core/call-listener.ts';
 import { wasNotSent, wasNotSentTo } from '../../base/core/error-meaning.ts';
 import { TimeoutError } from '../../base/core/errors.ts';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import { causesOf, isResourceExhausted } from '../../base/core/reason.ts';
 import { warn, type LogOptions } from '../../base/core/report.ts';
 import { Deadlines, holdProcess, unlessAborted, withTimeout } from '../../base/waiting/index.ts';
+import { resolveFetch } from '../../io/client/platform-fetch.ts';
 import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.ts';
 import type { HealthCheck } from '../health/health-checks.ts';
 import { isRefusal, REFUSAL } from './response-times.ts';
@@ -40,9 +41,6 @@ import { parseSticky, type StickyBy, type StickyOptions } from './sticky.ts';
 /** A function that sends requests: the global `fetch`, or one with the same signature. */
 export type Fetch = (input: string | URL | Request, init?: RequestInit) => Promise<Response>;
 
-/** Looks up the global `fetch` on each call, because applications may replace it, for example in tests. */
-const platformFetch: Fetch = (input, init) => fetch(input, init);
-
 /** Options of {@link balancedFetch}. */
 export interface BalancedFetchOptions extends ServersOptions {
   /**
@@ -61,7 +59,11 @@ export interface BalancedFetchOptions extends ServersOptions {
    * @defaultValue none: you pass paths to `fetch`
    */
   readonly origin?: string;
-  /** The function that sends each attempt. @defaultValue the global `fetch` */
+  /**
+   * The function that sends each attempt. A custom function chooses its own HTTP version.
+   *
+   * @defaultValue the global `fetch`, over HTTP/1.1 in Node.js
+   */
   readonly fetch?: Fetch;
 }
 
@@ -70,6 +72,7 @@ export class BalancedFetch implements AsyncDisposable {
   readonly #pool: ServerPool;
   /** Call it without `this`, or the `fetch` of a browser throws. */
   readonly #fetch: Fetch;
+  readonly #fetchOption: Fetch | undefined;
   readonly #origin: string | undefined;
   readonly #needsHeaders: boolean;
   readonly #hasDefaultTimeout: boolean;
@@ -87,15 +90,16 @@ export class BalancedFetch implements AsyncDisposable {
   constructor(options: BalancedFetchOptions) {
     checkOptions('options', options, 'an object with servers');
     checkOptionKeys('balancedFetch', options, `${SERVERS_KEYS} sticky origin fetch`);
-    const { sticky, origin, fetch = platformFetch } = options;
-    this.#fetch = checkFunction('fetch', fetch);
+    const { sticky, origin } = options;
+    this.#fetch = resolveFetch(options.fetch);
+    this.#fetchOption = options.fetch;
     this.#redirectWarningLog = { log: options.log };
     this.#origin = origin === undefined ? undefined : parseOrigin('origin', origin);
     this.#needsHeaders = sticky !== undefined || options.balancer !== undefined;
     this.#hasDefaultTimeout = options.timeoutMs === undefined;
     this.#pool = new ServerPool(options, {
       name: 'this balancedFetch',
-      checks: pathChecks(options.checks, (path) => httpHealthCheck(fetch, path)),
+      checks: pathChecks(options.checks, (path) => httpHealthCheck(this.#fetch, path)),
       sticky: sticky && parseSticky(sticky, options),
     });
     const { clock } = this.#pool;
@@ -174,7 +178,7 @@ export class BalancedFetch implements AsyncDisposable {
   }
 
   #tracksRedirect(request: BalancedRequest): boolean {
-    return (this.#fetch === platformFetch || this.#fetch === globalThis.fetch) && mustTrackRedirect(request);
+    return (this.#fetchOption === undefined || this.#fetchOption === globalThis.fetch) && mustTrackRedirect(request);
   }
 
   /**
@@ -346,6 +350,8 @@ export class BalancedFetch implements AsyncDisposable {
  * - `balancedFetch` cannot see the connections of `fetch`. It retries a POST to a machine that is gone when `fetch`
  *   gives up connecting, after 10 s in Node.js. For a shorter `timeoutMs`, pass `undici`'s `fetch` with a shorter
  *   `connectTimeout`.
+ * - In Node.js, requests use HTTP/1.1, because over HTTP/2 `fetch` fails POSTs whenever a server retires a connection.
+ *   If you pass a custom `fetch` or a `dispatcher`, give it an undici `Agent` with `allowH2: false`.
  * - Redirects are followed as in `fetch`, even to hosts outside your list. Before it retries a POST, `balancedFetch`
  *   may check the server with `OPTIONS /`. With a custom `fetch`, pass `redirect: 'manual'`, or a server that dies
  *   after its redirect can cause a second POST. The first such redirect gets a warning.

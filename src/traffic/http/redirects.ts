@@ -4,6 +4,7 @@
  * happened.
  */
 import { causesOf } from '../../base/core/reason.ts';
+import { platformFetch } from '../../io/client/platform-fetch.ts';
 import { discard, type FetchAttempt } from './response-watcher.ts';
 import { isRepeatable } from './attempts.ts';
 import { inputFor, type BalancedRequest } from './request.ts';
@@ -53,7 +54,7 @@ export async function fetchTrackingRedirect(
 ): Promise<Response> {
   const { init, original, method } = request;
   const send = (to: string, changes: RequestInit): Promise<Response> =>
-    fetch(inputFor(to, request, changes.body !== null), {
+    platformFetch(inputFor(to, request, changes.body !== null), {
       ...init,
       ...changes,
       signal: attempt.controller.signal,

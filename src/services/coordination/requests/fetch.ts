@@ -4,15 +4,12 @@
  */
 import { readChunks, readBody } from '../../../base/core/body.ts';
 import { wasNotSent } from '../../../base/core/error-meaning.ts';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { unavailableError } from '../../../io/client/errors.ts';
 
 /** A function that sends HTTP requests: the platform's `fetch`, or a compatible function. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
-
-/** Looks up the global `fetch` on each call, because programs and tests may replace it. */
-const platformFetch: Fetch = (url, init) => fetch(url, init);
 
 /**
  * Whether this code runs in a browser, where CORS restricts the request headers. Compatibility: do not add further
@@ -41,12 +38,6 @@ export function explainNotHttp(url: string, error: unknown): unknown {
   const isNotHttp = code === 'HPE_INVALID_CONSTANT' || String(message).includes('(Expected HTTP/');
   if (!isQuorateError(error, 'unavailable') || !isNotHttp) return error;
   return new QuorateError('wrong-server', `${url} does not answer in HTTP; check the port in endpoints`, { cause });
-}
-
-/** Returns the `fetch` option, or the platform's `fetch` by default. @throws InvalidOptionError */
-export function checkFetch(fetch: Fetch = platformFetch): Fetch {
-  if (typeof fetch === 'function') return fetch;
-  throw new InvalidOptionError('fetch', fetch, 'a function like fetch');
 }
 
 /** The size limit of a response or a response line: more than engines send, and less than a process can hold. */

@@ -1,11 +1,12 @@
 /** Validates the options that the HTTP-based stores (etcd and Consul) share. */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkList } from '../../../base/core/options.ts';
+import { resolveFetch } from '../../../io/client/platform-fetch.ts';
 import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.ts';
 import type { EngineTls } from '../../../io/client/tls.ts';
 import { withoutPassword } from '../../../io/client/url.ts';
 import type { ServerStoreOptions } from '../server.ts';
-import { checkFetch, type Fetch } from './fetch.ts';
+import type { Fetch } from './fetch.ts';
 import { createTlsFetch, type Requester } from './tls-fetch.ts';
 
 interface HttpOptions extends ServerStoreOptions {
@@ -37,7 +38,7 @@ export function checkHttpOptions(options: HttpOptions, address: string): HttpSet
 }
 
 function createRequester(fetch: Fetch | undefined, tls: EngineTls): Requester {
-  if (Object.keys(tls).length === 0) return { fetch: checkFetch(fetch), closeConnections: () => {} };
+  if (Object.keys(tls).length === 0) return { fetch: resolveFetch(fetch), closeConnections: () => {} };
   if (fetch === undefined) return createTlsFetch(tls);
   throw new InvalidOptionError(
     'fetch',

@@ -7,6 +7,7 @@ import { readdir, readlink, realpath, writeFile } from 'node:fs/promises';
 import { isAbsolute, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { isErrorOf } from '../../../base/core/realms.ts';
+import { platformFetch } from '../../../io/client/platform-fetch.ts';
 import type { VersionSource } from './source.ts';
 
 const MAX_ARCHIVE_BYTES = 4 * 2 ** 30;
@@ -20,7 +21,10 @@ export async function download(
   signal: AbortSignal,
   maxBytes = MAX_ARCHIVE_BYTES,
 ): Promise<void> {
-  const { ok, status, headers, body } = await fetch(url, { signal, headers: { 'accept-encoding': 'identity' } });
+  const { ok, status, headers, body } = await platformFetch(url, {
+    signal,
+    headers: { 'accept-encoding': 'identity' },
+  });
   if (!ok || body === null) {
     await body?.cancel();
     throw Object.assign(new Error(`the server answered ${status}, not 200`), { status });

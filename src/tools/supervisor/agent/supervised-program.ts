@@ -10,6 +10,7 @@ import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import { withTimeout } from '../../../base/waiting/index.ts';
+import { platformFetch } from '../../../io/client/platform-fetch.ts';
 import { NOTIFY_VARIABLE, parseNotice, type Notice } from '../notify.ts';
 import type { Exit } from '../restarts/supervision.ts';
 import { limitOutput, RunFolders } from '../run/run-folders.ts';
@@ -252,7 +253,7 @@ export class SupervisedProgram {
 async function probeUrl(url: string, clock: Clock): Promise<string | null> {
   const timeoutOptions = { clock, timeoutMs: PROBE_TIMEOUT_MS, what: 'the program', letsProcessExit: true };
   try {
-    const response = await withTimeout(timeoutOptions, (signal) => fetch(url, { signal, redirect: 'manual' }));
+    const response = await withTimeout(timeoutOptions, (signal) => platformFetch(url, { signal, redirect: 'manual' }));
     await response.body?.cancel();
     return response.ok ? null : `answers with ${response.status}, not with 200 to 299`;
   } catch (error) {
