@@ -9,8 +9,7 @@ import { normalizePem } from '../../base/core/pem.ts';
  */
 export interface EngineTlsOptions {
   /**
-   * The certificate authorities to trust. An intermediate one needs its root only on MySQL, and before Node.js 20.18 or
-   * 22.9.
+   * The certificate authorities to trust. An intermediate one needs its root only on MySQL.
    *
    * @defaultValue the authorities that the platform trusts
    */

@@ -193,7 +193,7 @@ function wrapPrototype(original: Response, watcher: ResponseWatcher): object {
   };
   for (const name of READERS) {
     const read = Reflect.get(original, name) as ((this: Response) => Promise<unknown>) | undefined;
-    if (read === undefined) continue; // older platforms have no bytes()
+    if (read === undefined) continue; // a custom `fetch`, such as node-fetch, may lack `bytes`
     const wrappedRead = function (this: WatchedResponse): Promise<unknown> {
       const value = read.call(this[SUBSTITUTE] ?? this);
       const attempt = beginReading(this);

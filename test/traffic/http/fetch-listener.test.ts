@@ -310,10 +310,9 @@ it('`fetchListener` aborts and reports a response whose body fails while the cli
   await expect(response.arrayBuffer()).rejects.toThrow();
 });
 
-it('a relayed zstd response keeps Content-Encoding only if fetch has not decompressed it', async () => {
+it('a relayed zstd response loses Content-Encoding, because fetch has decompressed it', async () => {
   const packed = Uint8Array.from(Buffer.from('28b52ffd20021100006869', 'hex')); // 'hi'
   const origin = await serve(() => new Response(packed, { headers: { 'content-encoding': 'zstd' } }));
-  const isDecoded = (await (await fetch(origin)).text()) === 'hi';
   const response = await fetch(await serve(() => fetch(origin)));
-  expect(response.headers.get('content-encoding')).toBe(isDecoded ? null : 'zstd');
+  expect([response.headers.get('content-encoding'), await response.text()]).toEqual([null, 'hi']);
 });

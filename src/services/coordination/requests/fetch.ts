@@ -33,9 +33,8 @@ export function networkError(engine: string, url: string, cause: unknown, signal
  */
 export function explainNotHttp(url: string, error: unknown): unknown {
   const { cause } = Object(error) as { readonly cause?: { readonly cause?: unknown } };
-  const { code, message } = Object(cause?.cause) as { readonly code?: unknown; readonly message?: unknown };
-  // From Node.js 24 on, the parser's error has no code.
-  const isNotHttp = code === 'HPE_INVALID_CONSTANT' || String(message).includes('(Expected HTTP/');
+  const { message } = Object(cause?.cause) as { readonly message?: unknown };
+  const isNotHttp = String(message).includes('(Expected HTTP/'); // the parser's error has no code
   if (!isQuorateError(error, 'unavailable') || !isNotHttp) return error;
   return new QuorateError('wrong-server', `${url} does not answer in HTTP; check the port in endpoints`, { cause });
 }

@@ -1,16 +1,12 @@
 /**
  * Node.js sends every request with an `Upgrade` header to the server's `upgrade` listener. If the reverse proxy cannot
- * upgrade such a request, this module hands it back to the HTTP server as an ordinary request.
+ * upgrade such a request, this module hands it back to the HTTP server as an ordinary request. The server's
+ * `shouldUpgradeCallback` cannot do that job: the proxy first sees the server when such a request has already arrived.
  */
 import { ServerResponse, type IncomingMessage } from 'node:http';
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { Server as TlsServer } from 'node:tls';
-import { filterFields, formatFields } from './fields.ts';
 import { awaitsContinue } from './response-head.ts';
-
-/** From this major version on, Node.js parses the body of an upgrade request, instead of leaving it on the socket. */
-const PARSES_BODY_SINCE = 26;
 
 function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) !== 0;
@@ -25,34 +21,17 @@ export function isBodylessGet(request: IncomingMessage): boolean {
  * Hands a request that cannot be upgraded back to its HTTP server, without the `Upgrade` header. Returns whether the
  * request was handed back. Forwarding it directly would let any client send a POST past the application's middleware.
  */
-export function returnToServer(request: IncomingMessage, socket: Duplex, initialData: Buffer): boolean {
+export function returnToServer(request: IncomingMessage, socket: Duplex): boolean {
   if (isBodylessGet(request) || request.method === 'CONNECT' || !socket.readable) return false;
   // There is no public API for a socket's server, or for an earlier response that still occupies the socket.
   const { server, _httpMessage: earlierResponse } = request.socket as { server?: Server; _httpMessage?: unknown };
   if (!server?.listenerCount('request') || earlierResponse) return false;
-  if (hasBody(request) && parseInt(process.versions.node, 10) >= PARSES_BODY_SINCE)
-    emitRequest(server, request, socket);
-  else parseAgain(server, request, socket, initialData);
+  emitRequest(server, request, socket);
   return true;
 }
 
 /**
- * Pushes the request back onto the socket without `Upgrade`, and gives the socket to the server as a new connection.
- */
-function parseAgain(server: Server, request: IncomingMessage, socket: Duplex, initialData: Buffer): void {
-  const { method, url, httpVersion, rawHeaders } = request;
-  // Close the connection after the response. Otherwise the server's connection listeners would run again for each
-  // further upgrade request on it.
-  const fields = ['Connection', 'close', ...filterFields(rawHeaders, (name) => name !== 'upgrade')];
-  const head = Buffer.from(`${method} ${url} HTTP/${httpVersion}\r\n${formatFields(fields)}`, 'latin1');
-  socket.unshift(Buffer.concat([head, initialData]));
-  server.emit(server instanceof TlsServer ? 'secureConnection' : 'connection', socket);
-  socket.resume();
-}
-
-/**
- * Emits `request` on the server, for an upgrade request whose body Node.js is already parsing. The connection closes
- * after the response.
+ * Emits `request` on the server, while Node.js continues to parse the body. The connection closes after the response.
  *
  * @param stream - the socket, or a wrapper if the body was incomplete. Reading the wrapper would discard the body
  */

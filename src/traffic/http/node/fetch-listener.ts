@@ -33,8 +33,8 @@ export type FetchHandler = (request: Request) => Response | Promise<Response>;
  *   reverse proxy therefore still apply. A path with a backslash, `#`, or a `.` or `..` segment gets 400, as do an
  *   invalid `Host` header and the `TRACE` method. `OPTIONS *` gets 204.
  * - Headers set by middleware are kept. The handler's headers override them, except that `Set-Cookie` and `Vary` are
- *   appended. A response from `fetch` loses `Content-Encoding: gzip`, `deflate` or `br`, since its body is already
- *   decoded. The same goes for `zstd`, in versions of Node.js that decode it.
+ *   appended. A response from `fetch` loses `Content-Encoding: gzip`, `deflate`, `br` or `zstd`, since its body is
+ *   already decoded.
  * - Streaming: response headers are flushed immediately, even if the body has produced no data yet.
  * - Unread bodies: up to 8 MiB of the request is drained after the response, to keep the connection alive. A client
  *   that sends more has 2 s to read the response, and is then disconnected. Over HTTP/2, only its stream is closed,

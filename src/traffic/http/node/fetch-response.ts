@@ -25,14 +25,7 @@ const HOP_BY_HOP = new Set(['connection', 'keep-alive', 'proxy-connection', 'tra
 const APPENDED_HEADERS = new Set(['set-cookie', 'vary']);
 
 /** Content encodings that `fetch` decodes, without removing the headers that describe them. */
-const DECODED_ENCODINGS = /^(?:(?:x-)?gzip|deflate|br)$/i;
-
-/** Whether the `fetch` of Node.js decodes an encoding. It decodes zstd since undici 7.11. */
-function isDecodedByFetch(encoding: string): boolean {
-  if (encoding.toLowerCase() !== 'zstd') return DECODED_ENCODINGS.test(encoding);
-  const [major = 0, minor = 0] = (process.versions['undici'] ?? '').split('.').map(Number);
-  return major > 7 || (major === 7 && minor >= 11);
-}
+const DECODED_ENCODINGS = /^(?:(?:x-)?gzip|deflate|br|zstd)$/i;
 
 /**
  * Writes a fetch `Response`. A body that is already complete is sent with its length. Otherwise the headers are flushed
@@ -146,7 +139,7 @@ function writeHead(
 ): void {
   const isHttp1 = incoming.httpVersionMajor === 1;
   const fields: OutgoingHttpHeaders = {};
-  const wasDecoded = Boolean(response.url) && isDecodedByFetch(response.headers.get('content-encoding') ?? '');
+  const wasDecoded = Boolean(response.url) && DECODED_ENCODINGS.test(response.headers.get('content-encoding') ?? '');
   for (const [name, value] of response.headers) {
     if (wasDecoded && (name === 'content-encoding' || name === 'content-length')) continue;
     validateHeaderValue(name, value);

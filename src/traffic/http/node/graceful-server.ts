@@ -84,8 +84,6 @@ export class GracefulServer implements AsyncDisposable {
   readonly #report: Report;
   readonly #cleanups: Cancel[] = [];
   readonly #sockets = new Set<Socket>();
-  /** For `node:https`: the TLS sockets of the same connections. Their `bytesRead` excludes the handshake. */
-  readonly #secureSockets = new Set<Socket>();
   /** The latest open response on each connection that has had a request; `null` once that response has closed. */
   readonly #latestResponses = new Map<Socket, ServerResponse | null>();
   readonly #stopped = new AbortController();
@@ -156,10 +154,9 @@ export class GracefulServer implements AsyncDisposable {
     const server = this.#server;
     const add = ({ socket }: IncomingMessage, response: ServerResponse): void => this.#trackResponse(socket, response);
     server.prependListener('request', add);
-    server.on('secureConnection', (socket: Socket) => trackSocket(this.#secureSockets, socket));
     server.on('connection', (socket) => {
       this.#acceptedCount++;
-      trackSocket(this.#sockets, socket);
+      this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
       // If these events have a listener, Node.js emits them instead of `request`. Listen only if the application does
       // too, or it would never see those requests.
       for (const event of ['checkContinue', 'checkExpectation'])
@@ -211,9 +208,9 @@ export class GracefulServer implements AsyncDisposable {
     this.#stopSweeping?.();
     this.#stopSweeping = onDeadline(this.#clock, QUIET_MS, () => {
       // Work around two flaws of `closeIdleConnections`: it cuts off a response that has ended but is still being
-      // flushed, and it skips connections that have not sent a request yet.
+      // flushed, and it skips connections that have not begun their TLS handshake.
       if (!this.#responses.some(({ writableEnded }) => writableEnded)) this.#server.closeIdleConnections();
-      for (const socket of [...this.#sockets, ...this.#secureSockets]) if (socket.bytesRead === 0) socket.destroy();
+      for (const socket of this.#sockets) if (socket.bytesRead === 0) socket.destroy();
       this.#scheduleIdleSweep();
     });
   }
@@ -224,10 +221,6 @@ export class GracefulServer implements AsyncDisposable {
     this.#server.closeAllConnections();
     for (const socket of this.#sockets) socket.destroy(); // upgraded connections
   }
-}
-
-function trackSocket(sockets: Set<Socket>, socket: Socket): void {
-  sockets.add(socket.once('close', () => sockets.delete(socket)));
 }
 
 /** Like `server.close()`, but leaves idle connections open. Resolves when all connections have closed. */

@@ -153,7 +153,7 @@ export class ProxyHost {
   }
 
   upgrade(request: IncomingMessage, socket: Duplex, firstBytes: Buffer): void {
-    if (!returnToServer(request, socket, firstBytes)) this.#begin(new Upgrade(request, socket, firstBytes, this));
+    if (!returnToServer(request, socket)) this.#begin(new Upgrade(request, socket, firstBytes, this));
   }
 
   /** Tracks a request, and starts it as soon as the pool has its first list of servers. */

@@ -27,7 +27,7 @@ const MAX_STREAM_ID = 2 ** 31 - 1;
 
 /**
  * The rate limit for stream resets, as a leaky bucket: a burst of `MAX_RESETS`, then one per `RESET_MS`. This is below
- * the rate at which a Node.js 20 server drops the connection.
+ * the rate at which a Node.js server with default settings drops the connection.
  */
 const [MAX_RESETS, RESET_MS] = [900, 35];
 

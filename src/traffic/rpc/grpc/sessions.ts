@@ -41,10 +41,7 @@ export function sessionOptions(settings: Settings): SessionOptions {
 /** The limit on concurrent streams per connection. Clients queue any more. */
 const MAX_STREAMS = 10_000;
 
-/**
- * The burst and per-second rate of cancellations above which a client is disconnected. Node.js 20 always uses 1000
- * and 33.
- */
+/** The burst and per-second rate of cancellations above which a client is disconnected. */
 const RESET_LIMITS = { streamResetBurst: 10 * MAX_STREAMS, streamResetRate: MAX_STREAMS };
 
 /** A server's HTTP/2 connections. */

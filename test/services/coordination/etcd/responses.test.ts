@@ -27,7 +27,8 @@ describe('a server that is not etcd', () => {
   /** Mimics Node.js `fetch`, with SSH on port 22 and etcd on all other ports. */
   const fetch: Fetch = async (url) => {
     if (!url.includes(':22/')) return Response.json({ header: { revision: '1' } });
-    throw new TypeError('fetch failed', { cause: { code: 'HPE_INVALID_CONSTANT' } });
+    const cause = new Error('Response does not match the HTTP/1.1 protocol (Expected HTTP/, RTSP/ or ICE/)');
+    throw new TypeError('fetch failed', { cause });
   };
 
   it('has its response body quoted in the error message', async () => {

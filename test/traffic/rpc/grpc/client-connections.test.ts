@@ -149,7 +149,7 @@ describe('a call that the server may have processed', () => {
 
 describe('stream resets', () => {
   it.each(['write', 'upload'] as const)(
-    'aborting a `%s` call just after another call fails defers the reset, to avoid a Node.js 20 crash',
+    'aborting a `%s` call just after another call fails defers the reset until nghttp2 has returned',
     async (kind) => {
       const client = await serveRawHttp2((stream, count) => count === 1 && reply(stream, [], { 'grpc-status': '3' }));
       const request = vi.spyOn(Object.getPrototypeOf(await dial(client.address)) as ClientHttp2Session, 'request');

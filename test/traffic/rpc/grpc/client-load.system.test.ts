@@ -45,7 +45,7 @@ describe.runIf(isThorough)('under load', () => {
     expect([failures, seen.length, new Set(seen).size]).toEqual([[], made, made]);
   });
 
-  it("cancelling more calls at once than Node.js 20's reset limit fails no other call", async () => {
+  it('cancelling more calls at once than the reset limit of the client fails no other call', async () => {
     const [answer, controller] = [Promise.withResolvers<number>(), new AbortController()];
     const write = () => answer.promise;
     const { grpc } = await serve({
