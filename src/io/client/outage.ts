@@ -36,6 +36,5 @@ const outages = /* @__PURE__ */ sharedWeakMap<object, Outage>('outages');
 
 /** The outage record of a store, a job engine or a stream engine. */
 export function outageOf(engine: object): Outage {
-  if (!outages.has(engine)) outages.set(engine, new Outage());
-  return outages.get(engine)!;
+  return outages.getOrInsertComputed(engine, () => new Outage());
 }

@@ -98,7 +98,7 @@ export function checkLeaseOptions(
   }
   checkOptionKeys(call, checkOptions('options', options), KEYS);
   const { owner = podName(), random = systemRandom, onError, log } = options;
-  if (typeof owner !== 'string' || owner.length > MAX_NAME_LENGTH || /\p{Surrogate}/u.test(owner)) {
+  if (typeof owner !== 'string' || owner.length > MAX_NAME_LENGTH || !owner.isWellFormed()) {
     throw new InvalidOptionError('owner', owner, 'a string of up to 253 characters');
   }
   const namespace = checkLabel('namespace', options.namespace ?? client.namespace);

@@ -27,7 +27,7 @@ export function replaceNodes(
 export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?: unknown[]): void {
   const wanted = new Map(checkNodes(nodes));
   const before = new Set(balancer.nodes);
-  const leaving = [...before].filter((node) => !wanted.has(node));
+  const leaving = [...before.difference(wanted)];
   const changes: UndoRecord[] = [];
   /**
    * Whether the new list is within the balancer's size limit. That limit is known only once an `add` has failed because

@@ -77,8 +77,7 @@ const readings = /* @__PURE__ */ new WeakMap<object, { consumers: number; latest
  */
 async function* readShared<T>(iterator: AsyncIterator<T>, signal: AbortSignal | undefined): AsyncGenerator<T, void> {
   const read = async (): Promise<Link<T>> => ({ result: await iterator.next() });
-  const reading = readings.get(iterator) ?? { consumers: 0, latest: read() };
-  readings.set(iterator, reading);
+  const reading = readings.getOrInsertComputed(iterator, () => ({ consumers: 0, latest: read() }));
   reading.consumers++;
   try {
     for (let pending = reading.latest as Promise<Link<T>>; ;) {

@@ -58,9 +58,7 @@ export class Endpoint {
   /** Returns the endpoint of a transport, and creates it on first use. @throws InvalidOptionError */
   static of(transport: Transport, clock: Clock): Endpoint {
     checkOptions('transport', transport, 'a transport, such as that of openTcpTransport');
-    const endpoint = endpoints.get(transport) ?? new Endpoint(transport, clock);
-    endpoints.set(transport, endpoint);
-    return endpoint;
+    return endpoints.getOrInsertComputed(transport, () => new Endpoint(transport, clock));
   }
 
   /**

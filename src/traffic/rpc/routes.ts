@@ -151,7 +151,7 @@ function codecsOf(codecs: readonly CallCodec[], service: string, method: string)
     const methodCodecs = codec.of(service, method);
     if (methodCodecs !== undefined && !byType.has(codec.type)) byType.set(codec.type, methodCodecs);
   }
-  for (const [type, codec] of COMMON_CODECS) if (!byType.has(type)) byType.set(type, { input: codec, output: codec });
+  for (const [type, codec] of COMMON_CODECS) byType.getOrInsert(type, { input: codec, output: codec });
   return byType;
 }
 

@@ -2,7 +2,6 @@
 import { isBytes } from '../../base/core/bytes.ts';
 import { meaningOf } from '../../base/core/error-meaning.ts';
 import type { QuorateError } from '../../base/core/errors.ts';
-import { wellFormed } from '../../base/core/key.ts';
 import { parseWaitMs, retryAfterOf } from '../../base/core/reason.ts';
 import { tryOrUndefined } from '../../base/core/callback-results.ts';
 import { isDefiniteRefusal, markRefusal, refusalField } from '../../base/core/outcome.ts';
@@ -118,7 +117,7 @@ export function statusOf(
     details.push({ type: RETRY_INFO, value: retryInfo.encode({ delay }) });
   }
   const prefix = isLeftOut ? '(the details of this error could not be sent) ' : '';
-  return { code: grpcCodeOf(error), message: prefix + wellFormed(message), details };
+  return { code: grpcCodeOf(error), message: prefix + message.toWellFormed(), details };
 }
 
 /**

@@ -41,7 +41,7 @@ export class KeyCodec {
 
 /** Whether a prefix survives URL normalization, which removes empty segments, `.` and `..`. */
 export function isLiteral(prefix: string): boolean {
-  return !/^\/|\/\/|(^|\/)\.{1,2}(\/|$)|\p{Surrogate}/u.test(prefix);
+  return !/^\/|\/\/|(^|\/)\.{1,2}(\/|$)/.test(prefix) && prefix.isWellFormed();
 }
 
 /**

@@ -67,9 +67,7 @@ export class Endpoints {
    * they cannot tell a frozen server from an idle one.
    */
   unresponsiveSignal(url: string): AbortSignal {
-    const controller = this.#controllers.get(url) ?? new AbortController();
-    this.#controllers.set(url, controller);
-    return controller.signal;
+    return this.#controllers.getOrInsertComputed(url, () => new AbortController()).signal;
   }
 
   #markUnresponsive(url: string): void {

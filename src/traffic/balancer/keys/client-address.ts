@@ -210,7 +210,7 @@ export function clientNetwork(address: string): string | undefined {
   const bytes = ipBytes(address);
   if (bytes === undefined) return undefined;
   if (bytes.length === 4) return bytes.join('.');
-  return `${Array.from(bytes.subarray(0, IPV6_NETWORK_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join('')}/64`;
+  return `${bytes.subarray(0, IPV6_NETWORK_BYTES).toHex()}/64`;
 }
 
 /** The 4 or 16 bytes of an IP address; undefined if it is invalid. An IPv4-mapped address gives 4 bytes. */

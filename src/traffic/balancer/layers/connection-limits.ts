@@ -137,7 +137,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   }
 
   protected override added(node: string): void {
-    if (!this.#inFlight.has(node)) this.#inFlight.set(node, { count: 0 });
+    this.#inFlight.getOrInsert(node, { count: 0 });
   }
 
   protected override removed(node: string): void {

@@ -18,9 +18,8 @@ const watchedAttempts = /* @__PURE__ */ new WeakMap<object, Map<string, Set<{ re
 /** Records the start of an attempt. Call the result when the attempt ends; it returns whether the server seems to hang. */
 export function watchAttempt(balancer: object, node: string, clock: Clock): (hasSucceeded: boolean) => boolean {
   const attempt = { startedAt: clock.now() };
-  const byNode = watchedAttempts.get(balancer) ?? watchedAttempts.set(balancer, new Map()).get(balancer)!;
-  const watched = byNode.get(node) ?? new Set();
-  byNode.set(node, watched.add(attempt));
+  const byNode = watchedAttempts.getOrInsertComputed(balancer, () => new Map());
+  const watched = byNode.getOrInsertComputed(node, () => new Set()).add(attempt);
   return (hasSucceeded) => {
     watched.delete(attempt);
     if (hasSucceeded || byNode.get(node)?.size === 0) byNode.delete(node);

@@ -37,8 +37,7 @@ export class LocalIncarnation {
     const text = formatGpid(gpid);
     const fields = parseGpidFields(text);
     const owner = hasRealTimers(clock) ? systemGlobals : clock;
-    this.#counts = incarnationCounts.get(owner) ?? new Map<string, number>();
-    incarnationCounts.set(owner, this.#counts);
+    this.#counts = incarnationCounts.getOrInsert(owner, new Map());
     this.#key = `${text} ${sender}`;
     this.#predecessors = this.#counts.get(this.#key) ?? 0;
     this.gpid = { ...fields, startTimeUs: fields.startTimeUs + this.#predecessors };

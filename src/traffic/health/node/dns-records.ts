@@ -69,7 +69,7 @@ async function queryDns(resolver: DnsResolver, question: DnsQuestion): Promise<D
 export function mergeEndpoints(lists: Iterable<readonly Endpoint[]>): readonly Endpoint[] {
   const sorted = [...lists].flat().sort(compareEndpoints);
   const nodes = new Map<string, Endpoint>();
-  for (const endpoint of sorted) if (!nodes.has(endpoint.node)) nodes.set(endpoint.node, endpoint);
+  for (const endpoint of sorted) nodes.getOrInsert(endpoint.node, endpoint);
   return [...nodes.values()];
 }
 

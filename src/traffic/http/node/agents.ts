@@ -46,9 +46,7 @@ export class Agents {
   }
 
   of(server: PooledServer): ServerAgent {
-    let agent = this.#agents.get(server);
-    if (agent === undefined) this.#agents.set(server, (agent = new ServerAgent(server.url, this)));
-    return agent;
+    return this.#agents.getOrInsertComputed(server, ({ url }) => new ServerAgent(url, this));
   }
 
   /** Schedules an idle connection to close after `ms`. Returns `false` if it must not be pooled at all. */

@@ -150,7 +150,7 @@ export class ChargeBatcher {
     if (this.#waitingCharges >= MAX_WAITING_CHARGES) this.#send();
     if (this.#waitingCharges >= MAX_WAITING_CHARGES) throw new OverloadedError('the rate limiter', MAX_WAITING_CHARGES);
     charge = { key, cost, times: 0, debt: Promise.withResolvers() };
-    this.#waiting.set(key, (this.#waiting.get(key) ?? new Map<number, WaitingCharge>()).set(cost, charge));
+    this.#waiting.getOrInsertComputed(key, () => new Map()).set(cost, charge);
     this.#waitingCharges++;
     this.#sendSoon();
     return charge;

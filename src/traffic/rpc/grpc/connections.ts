@@ -58,8 +58,7 @@ export class Connections {
    */
   connectionTo(address: string): Connection {
     if (this.#isClosed) throw new ClosedError('the gRPC client');
-    let server = this.#servers.get(address);
-    if (server === undefined) this.#servers.set(address, (server = {}));
+    const server = this.#servers.getOrInsertComputed(address, () => ({}));
     server.connection?.check();
     if (server.connection?.isReady === true) return server.connection;
     const { failure } = server;

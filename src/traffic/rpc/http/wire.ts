@@ -4,7 +4,6 @@ import type { Clock } from '../../../base/core/clock.ts';
 import type { Codec } from '../../../base/core/codec.ts';
 import { httpStatusOf, wasNotSent } from '../../../base/core/error-meaning.ts';
 import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
-import { wellFormed } from '../../../base/core/key.ts';
 import { markRefusal, refusalField, withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.ts';
 import { warnOnce } from '../../../base/core/report.ts';
@@ -27,7 +26,7 @@ export interface ErrorBody {
 /** Encodes an error. Omits the details if they cannot be encoded. */
 export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T): T {
   const { code, outcome, details } = error as RequestError;
-  const message = wellFormed(error.message); // a message that quotes truncated input may contain a lone surrogate
+  const message = error.message.toWellFormed(); // a message that quotes truncated input may contain a lone surrogate
   const body = { code, message, outcome, retryAfterMs: retryAfterOf(error), ...refusalField(error) };
   try {
     return write({ ...body, details });

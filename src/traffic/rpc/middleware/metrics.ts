@@ -64,12 +64,8 @@ class Counts {
 export function callMetrics(options: { readonly clock?: Clock } = {}): CallMetrics {
   const clock = checkClock(checkOptionKeys('callMetrics', options, 'clock').clock);
   const methods = new Map<string, Counts>();
-  const countsOf = ({ service, method }: Call): Counts => {
-    const name = `${service}/${method}`;
-    const counts = methods.get(name) ?? new Counts();
-    methods.set(name, counts);
-    return counts;
-  };
+  const countsOf = ({ service, method }: Call): Counts =>
+    methods.getOrInsertComputed(`${service}/${method}`, () => new Counts());
   const middleware: CommonMiddleware = (next) => {
     let counts: Counts | undefined; // each method has its own chain of handlers
     return (input, call) => {

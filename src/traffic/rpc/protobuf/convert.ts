@@ -4,7 +4,6 @@
  */
 import { isBytes } from '../../../base/core/bytes.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
-import { wellFormed } from '../../../base/core/key.ts';
 import { isMap } from '../../../base/core/realms.ts';
 import { typeOf } from '../../../base/core/json-loss.ts';
 import type { FieldInfo } from './layout.ts';
@@ -48,7 +47,7 @@ export function isOverridden({ field, oneofSiblings }: FieldInfo, message: Messa
 }
 
 export function convertKey(type: string, key: string): string {
-  if (type === 'string') return wellFormed(key);
+  if (type === 'string') return key.toWellFormed();
   if (type !== 'bool') return toInteger(key) ?? key;
   return /^[01]$/.test(key) ? String(key === '1') : key;
 }
@@ -73,7 +72,7 @@ function toText(value: unknown): string | undefined {
     return undefined;
   if (isBytes(value) && !('toJSON' in value)) return undefined; // only a Buffer's toString decodes its bytes
   const text = (value as { toString(): string }).toString();
-  return typeof value === 'object' && /\[object |\uFFFD/.test(text) ? undefined : wellFormed(text);
+  return typeof value === 'object' && /\[object |\uFFFD/.test(text) ? undefined : text.toWellFormed();
 }
 
 /**

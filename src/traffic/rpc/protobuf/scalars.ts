@@ -1,5 +1,4 @@
 /** Decoding and validation for each Protobuf scalar type, and for enums. */
-import { isWellFormed } from '../../../base/codec/utf8.ts';
 import { isBytes } from '../../../base/core/bytes.ts';
 import { LONE_SURROGATE } from '../lone-surrogates.ts';
 import { isClosed, type Enum } from './reflected.ts';
@@ -27,7 +26,7 @@ const NON_INTEGERS: Readonly<Record<string, Scalar>> = {
   string: {
     wireType: DELIMITED,
     read: (wire) => wire.text(),
-    fit: (value) => (typeof value === 'string' && isWellFormed(value) ? value : undefined),
+    fit: (value) => (typeof value === 'string' && value.isWellFormed() ? value : undefined),
     problem: (value) => (typeof value === 'string' ? LONE_SURROGATE : 'must be a string'),
   },
   bytes: {

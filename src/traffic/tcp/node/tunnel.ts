@@ -21,8 +21,7 @@ const targetCache = /* @__PURE__ */ new WeakMap<PooledServer, ReturnType<typeof 
 
 /** Connects to a server, caching its parsed address. */
 function connectTo(server: PooledServer): Socket {
-  if (!targetCache.has(server)) targetCache.set(server, resolveTarget(server.url));
-  return connect(targetCache.get(server)!);
+  return connect(targetCache.getOrInsertComputed(server, ({ url }) => resolveTarget(url)));
 }
 
 /** The state that all tunnels of a proxy share. */

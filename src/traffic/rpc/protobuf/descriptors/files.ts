@@ -77,9 +77,8 @@ function importsOf(nodes: ReadonlyMap<string, DeclarationNode>, fileOf: (name: s
   const imports = new Map<string, Set<string>>();
   for (const [name, { uses }] of nodes) {
     const fileName = fileOf(name)!;
-    const used = imports.get(fileName) ?? new Set();
+    const used = imports.getOrInsert(fileName, new Set());
     for (const other of uses.map(fileOf)) if (other !== undefined && other !== fileName) used.add(other);
-    imports.set(fileName, used);
   }
   return imports;
 }

@@ -2,7 +2,6 @@
  * Parses ProtoJSON, the standard JSON form of Protobuf messages, including the special forms of well-known types such
  * as `Timestamp`.
  */
-import { isWellFormed } from '../../../../base/codec/utf8.ts';
 import { fromBase64 } from '../../../../base/core/binary-text.ts';
 import { warnOnce } from '../../../../base/core/report.ts';
 import { tryOrUndefined } from '../../../../base/core/callback-results.ts';
@@ -99,7 +98,7 @@ export function anyFromJson(
 ): MessageValues {
   if (Object.keys(objectOf(json)).length === 0) return {};
   const { '@type': url, value = null } = json as MessageValues;
-  const type = typeof url === 'string' && isWellFormed(url) ? packedType(any, url) : undefined;
+  const type = typeof url === 'string' && url.isWellFormed() ? packedType(any, url) : undefined;
   if (type === undefined) refuse('must have a @type that is in the .proto file');
   return {
     [any.fieldsById[1]!.name]: url,
