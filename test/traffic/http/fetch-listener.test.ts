@@ -233,7 +233,7 @@ describe('over HTTP/2', () => {
     await expect(text(stream)).rejects.toThrow('NGHTTP2_INTERNAL_ERROR');
   });
 
-  it('a failed response is reset in a later event-loop turn, to avoid a busy loop in Node.js 20', async () => {
+  it('a failed response is reset in a later event-loop turn, outside the callbacks of nghttp2', async () => {
     let body!: ReadableStreamDefaultController;
     const server = createHttp2Server(
       fetchListener(() => new Response(new ReadableStream({ start: (given) => void (body = given) })), {

@@ -29,8 +29,8 @@ export function hasDisconnected(response: ServerResponse): boolean {
 
 /**
  * Aborts a response so that the client cannot mistake it for a complete one. In HTTP/2, the stream must be destroyed
- * with an error, which resets it. That reset is deferred, because Node.js 20 loops forever if it happens while another
- * stream with unsent data is being reset.
+ * with an error, which resets it. That reset is deferred, so that it never runs inside nghttp2, which may be resetting
+ * another stream.
  */
 export function abortResponse(response: ServerResponse, cause?: unknown): void {
   // An HTTP/1.0 client takes a normal close for the end of the body, so send a TCP reset. This throws for sockets other
