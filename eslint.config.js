@@ -54,7 +54,7 @@ const platformFiles = [
   'src/io/requests/traced.ts',
   'src/io/sql/url-{security,tls}.ts',
   'src/tools/inspect/**/*.ts',
-  'src/base/{core/{system,report},waiting/process-hold}.ts',
+  'src/base/{core/{system,report,temporal-now},waiting/process-hold}.ts',
   'src/services/coordination/requests/{,tls-}fetch.ts',
   'src/traffic/http/{balanced-fetch,redirects,tokens}.ts',
   'src/replication/state/calls/log-platform.ts',
@@ -65,7 +65,7 @@ const nodeNames = ['process', 'Buffer', 'setImmediate', 'global', 'require', '__
 const platformNames = [
   ...nodeNames,
   ...['Date', 'performance', 'setTimeout', 'setInterval', 'requestAnimationFrame', 'requestIdleCallback', 'crypto'],
-  ...['fetch', 'WeakRef', 'FinalizationRegistry', 'globalThis', 'self', 'window'],
+  ...['Temporal', 'Atomics', 'fetch', 'WeakRef', 'FinalizationRegistry', 'globalThis', 'self', 'window'],
 ];
 const portable = 'This file runs anywhere, and other platforms do not have this.';
 const anywhere = 'Not below the edges: take a Clock, a random function or another seam, so that a simulation can.';

@@ -20,6 +20,8 @@ describe('lint rules for determinism', () => {
   it.each([
     ['export const at: number = Date.now();', globals],
     ['export const at: Date = new Date();', globals],
+    ['export const at: object = Temporal.Now.instant();', globals],
+    ['Atomics.wait(new Int32Array(1), 0, 0, 1);', globals],
     ['export const at: number = performance.now();', globals],
     ['export const at: number = globalThis.performance.now();', globals],
     ['export const { setTimeout: later } = globalThis;', globals],

@@ -129,6 +129,7 @@ describe('the context of a command', () => {
       time: ({ context }) => context.time,
       all: ({ context }) => [context.index, context.id, context.random(), context.random()],
       platform: ({ context }) => [Date.now() - context.time, new Date().getTime() - context.time, Math.random()],
+      temporal: ({ context }) => Temporal.Now.zonedDateTimeISO().epochMilliseconds - context.time,
       dates: () => [new Date(5).getTime(), new Date() instanceof Date, Date.UTC(1970, 0, 1), typeof Date()],
     },
   );
@@ -161,10 +162,15 @@ describe('the context of a command', () => {
     expect(a.call('dates')).toEqual([5, true, 0, 'string']);
   });
 
-  it('does not leave the global `Date` and `Math.random` replaced after the command', () => {
-    const platformRandom = Math.random;
+  it('has the same time as `Temporal.Now`', () => {
+    expect(new StateLog(state).call('temporal')).toBe(0);
+  });
+
+  it('does not leave the global `Date`, `Temporal.Now` and `Math.random` replaced after the command', () => {
+    const [platformRandom, platformNow] = [Math.random, Temporal.Now];
     new StateLog(state).call('platform');
     expect([Date === platformDate, Math.random === platformRandom]).toEqual([true, true]);
+    expect(Temporal.Now).toBe(platformNow);
   });
 });
 
@@ -215,6 +221,7 @@ describe('development checks with `onWarning`', () => {
   it.each<[string, () => unknown]>([
     ['Date.now()', () => Date.now()],
     ['new Date()', () => new Date().getTime()],
+    ['Temporal.Now', () => Temporal.Now.plainDateISO().year],
     ['Math.random()', () => Math.random()],
   ])('warns about a command that calls %s, naming the call', (name, command) => {
     expect(warningsOf(command)).toMatchObject([{ message: expect.stringContaining(`run calls ${name}`) }]);

@@ -37,7 +37,7 @@ export class DeterminismCheck {
     const checked = this.#checkCounts.get(name) ?? 0;
     if (checked >= CHECKED_RUNS) return store.run(call, index, time);
     this.#checkCounts.set(name, checked + 1);
-    // Clear the record of any use of `Date` or `Math.random` by an earlier command.
+    // Clear the record of any use of a replaced global by an earlier command.
     takeUsedGlobal();
     const first = encodeEffect(store, store.run(call, index, time));
     store.changes.takeBack();

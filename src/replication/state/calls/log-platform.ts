@@ -1,7 +1,8 @@
 /**
- * Makes `Date` and `Math.random` deterministic while replicated commands run, by swapping in versions that use the
- * log's time and random numbers.
+ * Makes `Date`, `Temporal.Now` and `Math.random` deterministic while replicated commands run, by swapping in versions
+ * that use the log's time and random numbers.
  */
+import { createTemporalClock } from '../../../base/core/temporal-now.ts';
 import type { StateContext } from '../context.ts';
 
 /** The context of the running command. Only read while the globals are replaced. */
@@ -24,24 +25,36 @@ const LogDate = /* @__PURE__ */ new Proxy(Date, {
   get: (target, name) => (name === 'now' ? now : (Reflect.get(target, name) as unknown)),
 });
 
+/** A `Temporal.Now` whose current time is the time of the log. */
+let logNow: typeof Temporal.Now | undefined;
+
+function createLogNow(realNow: typeof Temporal.Now): typeof Temporal.Now {
+  const clock = createTemporalClock(() => recordUse('Temporal.Now').time);
+  return Object.assign(Object.create(realNow) as typeof realNow, clock);
+}
+
 /**
- * Runs commands with `Date` and `Math.random` replaced by deterministic versions, since the real ones would make
- * members diverge. Commands are synchronous, so no other code sees the replacements.
+ * Runs commands with `Date`, `Temporal.Now` and `Math.random` replaced by deterministic versions, since the real ones
+ * would make members diverge. Commands are synchronous, so no other code sees the replacements. `crypto` stays real,
+ * because a secret must not be predictable.
  *
- * Compatibility: existing logs were written with these replacements, and need them to replay correctly. Do not replace
- * any other global.
+ * Stored format: logs were written with these replacements, and need the same values to replay correctly.
  */
 export function withDeterministicGlobals<Result>(context: StateContext, run: () => Result): Result {
   const { Date: realDate } = globalThis;
   const { random: realRandom } = Math;
+  const temporal = globalThis.Temporal as { Now: typeof Temporal.Now } | undefined; // Cloudflare Workers has none
+  const realNow = temporal?.Now;
   current = context;
   globalThis.Date = LogDate;
   Math.random = random;
+  if (temporal) temporal.Now = logNow ??= createLogNow(temporal.Now);
   try {
     return run();
   } finally {
     globalThis.Date = realDate;
     Math.random = realRandom;
+    if (temporal) temporal.Now = realNow!;
   }
 }
 

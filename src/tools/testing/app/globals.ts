@@ -2,14 +2,18 @@
 import nodeCrypto from 'node:crypto';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
 import timers from 'node:timers';
 import promises from 'node:timers/promises';
+import util from 'node:util';
 import type { Cancel } from '../../../base/core/clock.ts';
+import { checkFunction } from '../../../base/core/options.ts';
 import { systemClock } from '../../../base/core/system.ts';
+import { createTemporalClock } from '../../../base/core/temporal-now.ts';
 import { virtualizeWork } from './virtualize.ts';
 import { trackFill, resetIdPackages } from './id-packages.ts';
 import { processes, type SimulatedProcess } from './process.ts';
-import { detectRealIo } from './real-io.ts';
+import { detectRealIo, refuseRealClock } from './real-io.ts';
 import { Replacements } from './replace.ts';
 import { delayOf, IMMEDIATE_MS, sleep, ticks, timeoutSignal, VirtualTimer, type SleepOptions } from './timers.ts';
 import type { AppWorld } from './world.ts';
@@ -23,7 +27,8 @@ type PlatformFunction = (...args: unknown[]) => unknown;
 const worlds: AppWorld[] = [];
 const replacements = new Replacements();
 
-const currentProcess = (): SimulatedProcess | undefined => processes.getStore() ?? worlds.at(-1)?.test;
+const currentProcess = (): SimulatedProcess | undefined =>
+  worlds.length === 0 ? undefined : (processes.getStore() ?? worlds.at(-1)!.test);
 
 /**
  * Replaces the global timers, clocks and random generators with those of the simulation, until the returned function is
@@ -33,6 +38,7 @@ export function simulateGlobals(world: AppWorld): Cancel {
   if (worlds.push(world) === 1) {
     replaceTimers();
     replaceClocks();
+    replacePerformance();
     replaceDateFormats();
     replaceRandomness();
     replaceWebCrypto();
@@ -47,19 +53,19 @@ export function simulateGlobals(world: AppWorld): Cancel {
     if (worlds.length > 0) return;
     replacements.undo();
     syncBuiltinESMExports();
-    processes.disable();
   };
 }
 
 /**
  * Replaces `object[name]` with a simulated version. If code keeps a reference to it after the test, its calls fall
- * through to the real function.
+ * through to the real function. Skips a function that the runtime lacks: minor releases of Node.js add some.
  */
 function replace<Args extends unknown[]>(
   object: object,
   name: string,
   simulated: (simProcess: SimulatedProcess, ...args: Args) => unknown,
 ): void {
+  if (!(name in object)) return;
   const apply = (real: PlatformFunction, _: unknown, args: Args): unknown => {
     const simProcess = currentProcess();
     return simProcess === undefined ? real.apply(object, args) : simulated(simProcess, ...args);
@@ -90,6 +96,9 @@ function replaceTimers(): void {
   );
   replace(promises.scheduler, 'yield', (simProcess) => sleep(simProcess, IMMEDIATE_MS));
   replace(AbortSignal, 'timeout', timeoutSignal);
+  // These two read the clocks of libuv and V8, which cannot be replaced.
+  replace(util, 'throttle', (simProcess) => refuseRealClock(simProcess, 'util.throttle'));
+  replace(Atomics, 'waitAsync', (simProcess) => refuseRealClock(simProcess, 'Atomics.waitAsync'));
   // The real `hold()` keeps Node.js from exiting until it is released. A crashed simulated process never releases its
   // holds, so simulate them too; otherwise the test run would never exit.
   replacements.set(systemClock, 'hold', () => currentProcess()!.world.hold());
@@ -97,8 +106,7 @@ function replaceTimers(): void {
 
 function replaceClocks(): void {
   const nanoseconds = ({ clock }: SimulatedProcess): bigint => BigInt(Math.round(clock.now() * 1e6));
-  replace(performance, 'now', ({ clock }) => clock.now());
-  replace(process, 'uptime', ({ clock }) => clock.now() / 1000);
+  for (const object of [process, os]) replace(object, 'uptime', ({ clock }) => clock.now() / 1000);
   replace(process.hrtime, 'bigint', nanoseconds);
   replace(process, 'hrtime', (simProcess, [seconds, rest]: [number, number] = [0, 0]) => {
     const elapsed = nanoseconds(simProcess) - BigInt(seconds) * 1_000_000_000n - BigInt(rest);
@@ -110,6 +118,27 @@ function replaceClocks(): void {
     apply: (Real) => new Real(Real.now()).toString(),
   });
   replacements.set(globalThis, 'Date', date);
+  for (const [name, read] of Object.entries(createTemporalClock(() => currentProcess()!.clock.wall())))
+    replace(Temporal.Now, name, (_, zone?: Temporal.TimeZoneLike) => read(zone));
+}
+
+function replacePerformance(): void {
+  replace(performance, 'now', ({ clock }) => clock.now());
+  // The real `mark` and `measure` do not call `performance.now`, so they get the virtual time as an argument.
+  const mark = Reflect.get(performance, 'mark') as PlatformFunction;
+  const measure = Reflect.get(performance, 'measure') as PlatformFunction;
+  replace(performance, 'mark', ({ clock }, name: string, options?: PerformanceMarkOptions) =>
+    mark.call(performance, name, { ...options, startTime: options?.startTime ?? clock.now() }),
+  );
+  replace(performance, 'measure', ({ clock }, name: string, from?: string | PerformanceMeasureOptions, to?: string) => {
+    const options: PerformanceMeasureOptions = typeof from === 'string' ? { start: from } : { ...from };
+    const hasEnd = (to ?? options.end ?? options.duration) !== undefined;
+    return measure.apply(performance, hasEnd ? [name, from, to] : [name, { ...options, end: clock.now() }]);
+  });
+  replacements.setGetter(performance, 'timeOrigin', () => {
+    const { clock } = currentProcess()!.world.test; // as on a real machine, setting the clock does not move it
+    return clock.wall() - Math.floor(clock.now());
+  });
 }
 
 /** Patches the `Intl.DateTimeFormat` methods, which read the real clock when called without a date. */
@@ -124,12 +153,9 @@ function replaceDateFormats(): void {
     'formatToParts',
     withDefaultDate(Reflect.get(prototype, 'formatToParts') as PlatformFunction),
   );
-  Object.defineProperty(prototype, 'format', {
-    get(this: object) {
-      return withDefaultDate(format.get!.call(this) as PlatformFunction);
-    },
+  replacements.setGetter(prototype, 'format', function (this: object) {
+    return withDefaultDate(format.get!.call(this) as PlatformFunction);
   });
-  replacements.onUndo(() => Object.defineProperty(prototype, 'format', format));
 }
 
 function replaceWebCrypto(): void {
@@ -174,10 +200,20 @@ function replaceRandomness(): void {
     randomFillSync(...args); // checks the arguments
     return fillBuffer(simProcess, ...args);
   });
-  for (const object of [crypto, nodeCrypto]) replace(object, 'randomUUID', uuid);
+  replace(nodeCrypto, 'randomFill', (simProcess, ...args) => {
+    const callback = checkFunction('callback', args.pop() as PlatformFunction);
+    return returnOrCallBack(simProcess, (nodeCrypto.randomFillSync as PlatformFunction)(...args), callback);
+  });
+  for (const object of [crypto, nodeCrypto])
+    replace(object, 'randomUUID', ({ random }) => fillDigits(random, 'xxxxxxxx-xxxx-4xxx-axxx-xxxxxxxxxxxx'));
+  replace(nodeCrypto, 'randomUUIDv7', ({ clock, random }) => {
+    const time = Math.floor(clock.wall()).toString(16).padStart(12, '0');
+    return fillDigits(random, `${time.slice(0, 8)}-${time.slice(8)}-7xxx-axxx-xxxxxxxxxxxx`);
+  });
   replace(nodeCrypto, 'randomBytes', (simProcess, size: number, callback?: unknown) => {
     return returnOrCallBack(simProcess, fill(simProcess.random, Buffer.alloc(size)), callback);
   });
+  for (const alias of ['pseudoRandomBytes', 'prng', 'rng']) replacements.set(nodeCrypto, alias, nodeCrypto.randomBytes);
   replace(nodeCrypto, 'randomInt', (simProcess, ...args) => {
     const [max, min = 0] = args.filter((arg) => typeof arg === 'number').reverse();
     return returnOrCallBack(simProcess, min + Math.floor(simProcess.random() * (max! - min)), args.at(-1));
@@ -212,6 +248,7 @@ function fill(random: () => number, bytes: Uint8Array): Uint8Array {
   return bytes;
 }
 
-function uuid({ random }: SimulatedProcess): string {
-  return 'xxxxxxxx-xxxx-4xxx-axxx-xxxxxxxxxxxx'.replaceAll('x', () => Math.floor(random() * 16).toString(16));
+/** Replaces each `x` with a random hexadecimal digit. */
+function fillDigits(random: () => number, template: string): string {
+  return template.replaceAll('x', () => Math.floor(random() * 16).toString(16));
 }

@@ -3,7 +3,7 @@ import { Socket } from 'node:net';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { inMicrotask } from '../../../base/core/microtask.ts';
 import { virtualizeImmediate, virtualizeRequest, virtualizeTimeout } from './virtualize.ts';
-import { processes } from './process.ts';
+import { processes, type SimulatedProcess } from './process.ts';
 import type { Replacements } from './replace.ts';
 
 const USE_A_FAKE = 'pass a fake to your code instead';
@@ -44,6 +44,12 @@ export function detectRealIo(replacements: Replacements): void {
     if (processes.getStore() === undefined) return realFetch(...args);
     throw fail(realIoError('fetch', USE_A_FAKE));
   });
+}
+
+/** Fails the test, and throws, because a platform function needs the real clock. */
+export function refuseRealClock({ id }: SimulatedProcess, name: string): never {
+  const problem = `${id} uses the real clock (${name}), which a seed cannot repeat`;
+  throw fail(new QuorateError('not-deterministic', `${problem}; ${USE_A_FAKE}`));
 }
 
 function checkResource(type: string, resource: { ondone?: () => void; readonly cb?: unknown }): void {

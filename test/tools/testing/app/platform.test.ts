@@ -1,18 +1,21 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { pbkdf2, pbkdf2Sync, randomFillSync } from 'node:crypto';
+import nodeCrypto, { pbkdf2, pbkdf2Sync, randomFill, randomFillSync, randomUUIDv7 } from 'node:crypto';
 import { once } from 'node:events';
 import { write } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { ServerResponse, type IncomingMessage } from 'node:http';
 import { connect, createServer, type AddressInfo } from 'node:net';
+import { uptime } from 'node:os';
 // eslint-disable-next-line no-restricted-imports -- they are virtual here
 import { scheduler, setImmediate as turn, setInterval as every, setTimeout as delay } from 'node:timers/promises';
-import { promisify } from 'node:util';
+import util, { promisify } from 'node:util';
 import { runInThisContext } from 'node:vm';
 import { gzip, gzipSync } from 'node:zlib';
 import { exploreFaults, openTestApp } from 'quorate/app/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
+// `@types/node` lacks these two.
+const newerUtil = util as unknown as Record<'debounce' | 'throttle', (...args: unknown[]) => () => Promise<void>>;
 const singleMember = { members: 1 };
 const { setTimeout: realTimer, setImmediate: realImmediate } = globalThis;
 const copiedSleep = promisify(realTimer);
@@ -24,6 +27,7 @@ it('all timers and clocks of the platform are virtual', async () => {
     () => scheduler.wait(300),
     () => promisify(globalThis.setTimeout)(300),
     () => copiedSleep(300),
+    () => newerUtil.debounce(() => {}, 300)(),
     () => once(AbortSignal.timeout(300), 'abort'),
     () => expect(delay(900, 0, { signal: AbortSignal.timeout(300) })).rejects.toMatchObject({ name: 'AbortError' }),
     async (count = 0) => {
@@ -48,15 +52,111 @@ it('all timers and clocks of the platform are virtual', async () => {
   expect((await world.runOn('a', () => Date.now())) - Date.now()).toBe(5000);
 });
 
+const DAY_MS = 86_400_000;
+const utcMs = (time: Temporal.PlainDateTime | Temporal.PlainDate) => time.toZonedDateTime('UTC').epochMilliseconds;
+
+it.each<[string, () => number]>([
+  ['Temporal.Now.instant', () => Temporal.Now.instant().epochMilliseconds],
+  ['Temporal.Now.zonedDateTimeISO', () => Temporal.Now.zonedDateTimeISO().epochMilliseconds],
+  ['Temporal.Now.plainDateTimeISO', () => utcMs(Temporal.Now.plainDateTimeISO('+01:00')) - 3_600_000],
+  ['Temporal.Now.plainDateISO', () => utcMs(Temporal.Now.plainDateISO('UTC')) + (Date.now() % DAY_MS)],
+  [
+    'Temporal.Now.plainTimeISO',
+    () => utcMs(Temporal.Now.plainDateISO('UTC').toPlainDateTime(Temporal.Now.plainTimeISO('UTC'))),
+  ],
+  ['randomUUIDv7', () => Number.parseInt(randomUUIDv7().replace('-', '').slice(0, 12), 16)],
+])('`%s` follows the wall clock of its simulated process', async (_, read) => {
+  await using world = await openTestApp(singleMember);
+  world.setClockOffset('a', 5000);
+  await world.advance(DAY_MS);
+  expect(await world.runOn('a', () => read() - Date.now())).toBe(0);
+});
+
+it.each<[string, () => number]>([
+  ['os.uptime', () => uptime() * 1000],
+  ['process.uptime', () => process.uptime() * 1000],
+  ['performance.mark', () => performance.mark('now').startTime],
+  ['performance.measure', () => performance.measure('all').duration],
+  ['performance.measure from a mark', () => performance.measure('all', 'origin').duration],
+  ['performance.measure with options', () => performance.measure('all', { start: 0, detail: 1 }).duration],
+])('%s follows the monotonic clock of a test app', async (_, read) => {
+  await using world = await openTestApp(singleMember);
+  performance.mark('origin', { startTime: 0 });
+  await world.advance(DAY_MS);
+  expect(await world.runOn('a', () => read() - performance.now())).toBeCloseTo(0);
+});
+
+it('`performance.timeOrigin` is the virtual start of a test app, even after a clock is set', async () => {
+  await using world = await openTestApp(singleMember);
+  world.setClockOffset('a', 5000);
+  await world.advance(DAY_MS);
+  expect(await world.runOn('a', () => performance.timeOrigin)).toBe(Date.now() - Math.floor(performance.now()));
+});
+
+it('`performance.measure` in a test app keeps an end that its caller gives', async () => {
+  await using _ = await openTestApp(singleMember);
+  performance.mark('first', { startTime: 2 });
+  performance.mark('last', { startTime: 9 });
+  const measures = [
+    performance.measure('span', 'first', 'last'),
+    performance.measure('span', { start: 'first', end: 9 }),
+    performance.measure('span', { start: 'first', duration: 7 }),
+  ];
+  expect(measures.map(({ duration }) => duration)).toEqual([7, 7, 7]);
+});
+
+it.each<[string, () => unknown]>([
+  ['Math.random', () => Math.random()],
+  ['getRandomValues', () => nodeCrypto.getRandomValues(new Uint8Array(8))],
+  ['randomBytes', () => nodeCrypto.randomBytes(8)],
+  ['pseudoRandomBytes', () => nodeCrypto.pseudoRandomBytes(8)],
+  ['randomInt', () => nodeCrypto.randomInt(2 ** 32)],
+  ['randomFill', () => promisify(randomFill)(new Uint8Array(8))],
+  ['randomUUID', () => crypto.randomUUID()],
+  ['randomUUIDv7', () => randomUUIDv7()],
+])('the seed of a test app determines the result of `%s`', async (_, draw) => {
+  const drawWith = async (seed: number) => {
+    await using world = await openTestApp({ ...singleMember, seed });
+    return await world.runOn('a', draw);
+  };
+  const first = await drawWith(1);
+  expect(await drawWith(2)).not.toEqual(first);
+  expect(await drawWith(1)).toEqual(first);
+});
+
+it('`randomUUIDv7` in a test app returns a UUID of version 7', async () => {
+  await using _ = await openTestApp(singleMember);
+  expect(randomUUIDv7()).toMatch(/^[\da-f]{8}-[\da-f]{4}-7[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/);
+});
+
+it.each<[string, () => unknown]>([
+  ['util.throttle', () => newerUtil.throttle(() => {}, 1, 1000)],
+  ['Atomics.waitAsync', () => Atomics.waitAsync(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1)],
+])('`openTestApp` rejects with `not-deterministic` when a program calls `%s`', async (name, main) => {
+  await expect(openTestApp(singleMember, main)).rejects.toMatchObject({
+    code: 'not-deterministic',
+    message: expect.stringContaining(`a uses the real clock (${name})`),
+  });
+});
+
+it('a saved clock function is real after its test app closes, even in the context of a simulated process', async () => {
+  const world = await openTestApp(singleMember);
+  const { now } = Date;
+  const inProcess = await world.runOn('a', () => AsyncLocalStorage.snapshot());
+  await world.close();
+  const before = Date.now();
+  expect(inProcess(now)).toBeGreaterThanOrEqual(before);
+});
+
 it('timers keep their async context, and globals are restored when the last test app closes', async () => {
-  const globals = () => [Date, Date.now, Math.random, performance.now, delay, fetch, globalThis.setTimeout];
+  const clocks = () => [Date, Date.now, Temporal.Now.instant, performance.now, performance.timeOrigin];
+  const globals = () => [...clocks(), Math.random, nodeCrypto.pseudoRandomBytes, delay, fetch, globalThis.setTimeout];
   const real = globals();
   const first = await openTestApp(singleMember);
   await (await openTestApp(singleMember)).close();
   expect(new Date().toISOString()).toMatch(/^2025-01-01/);
   const own = new AsyncLocalStorage();
   expect(await own.run(7, () => new Promise((resolve) => setImmediate(() => resolve(own.getStore()))))).toBe(7);
-  own.disable();
   await first.close();
   expect(globals()).toEqual(real);
 });
