@@ -132,23 +132,13 @@ export const systemGlobals: object = globalThis;
 interface AsyncStorage<Value> {
   run<Result>(value: Value, work: () => Result): Result;
   getStore(): Value | undefined;
-  disable(): void;
 }
 
 /** A new `AsyncLocalStorage`; `undefined` if the platform has none. */
 export function createAsyncStorage<Value>(): AsyncStorage<Value> | undefined {
   const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
   const hooks = process?.getBuiltinModule?.('node:async_hooks');
-  const storage = hooks && new hooks.AsyncLocalStorage<Value>();
-  if (storage && isWorkerd) storage.disable = () => {}; // only an optimization, and workerd's method throws
-  return storage;
-}
-
-/** Whether an `AsyncLocalStorage` slows every promise of the process while it is in use, as it does before Node.js 24. */
-export function hasSlowAsyncStorage(): boolean {
-  const { process } = globalThis as { readonly process?: { readonly versions?: Record<string, string | undefined> } };
-  const { node, bun, deno } = process?.versions ?? {};
-  return Number.parseInt(node ?? '') < 24 && (bun ?? deno) === undefined && !isWorkerd;
+  return hooks && new hooks.AsyncLocalStorage<Value>();
 }
 
 /** The subset of `AsyncResource` that this library uses. */

@@ -17,20 +17,14 @@ const STOP_TIMEOUT_MS = 15_000;
 
 /** The job whose handler is making the current call. `undefined` on a platform without async context. */
 const currentJob = /* @__PURE__ */ createAsyncStorage<Pick<StoredJob, 'queue' | 'id' | 'addedAt'>>();
-let activeHandlers = 0;
 
 /**
  * Runs a handler in an async context that identifies its job, so that `remove` can detect a handler removing its own
- * job. Async context tracking slows down all promises, so it is used only for jobs with a key.
+ * job. Only a job with a key needs it, since `remove` waits for no other handler.
  */
 export function runInJobContext({ queue, id, key, addedAt }: StoredJob, handle: () => unknown): unknown {
   if (key === null || currentJob === undefined) return handle();
-  activeHandlers++;
-  return currentJob
-    .run({ queue, id, addedAt }, async () => await handle())
-    .finally(() => {
-      if (--activeHandlers === 0) currentJob.disable();
-    });
+  return currentJob.run({ queue, id, addedAt }, async () => await handle());
 }
 
 /**

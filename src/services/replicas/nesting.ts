@@ -7,7 +7,6 @@ import type { Fallback } from './routing.ts';
  */
 export class FallbackContext {
   readonly #storage = createAsyncStorage<Fallback>();
-  #running = 0;
 
   get outer(): Fallback | undefined {
     return this.#storage?.getStore();
@@ -15,12 +14,7 @@ export class FallbackContext {
 
   async run<Result>(fallback: Fallback, work: () => Result | PromiseLike<Result>): Promise<Result> {
     if (this.#storage === undefined) return work();
-    this.#running++;
-    try {
-      // Await inside the context: ORM queries start only when awaited.
-      return await this.#storage.run(fallback, async () => work());
-    } finally {
-      if (--this.#running === 0) this.#storage.disable(); // while enabled, it slows all promises of the process
-    }
+    // Await inside the context: ORM queries start only when awaited.
+    return this.#storage.run(fallback, async () => work());
   }
 }

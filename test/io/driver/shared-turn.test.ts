@@ -20,7 +20,6 @@ it('`scheduleTurn` runs each callback in the async context that scheduled it', a
   const tenant = new AsyncLocalStorage<string>();
   const readInTurn = () => new Promise((resolve) => scheduleTurn(systemClock, () => resolve(tenant.getStore())));
   const seen = await Promise.all([tenant.run('a', readInTurn), tenant.run('b', readInTurn), readInTurn()]);
-  tenant.disable();
   expect(seen).toEqual(['a', 'b', undefined]);
 });
 

@@ -85,7 +85,6 @@ describe('tracing channels', () => {
 
 it('currentTrace captures the async context for later use while tracing is on', () => {
   const spans = new AsyncLocalStorage<string>();
-  cleanups.push(() => spans.disable());
   listen('quorate:request');
   const resume = spans.run('caller', currentTrace)!;
   expect(spans.run('other', () => resume(() => spans.getStore()))).toBe('caller');

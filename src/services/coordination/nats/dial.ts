@@ -70,7 +70,6 @@ async function closeSocketsOnFailure<Result>(action: () => Promise<Result>): Pro
     throw error;
   } finally {
     unsubscribe(NEW_SOCKETS, trackSocket);
-    context.disable();
   }
 }
 

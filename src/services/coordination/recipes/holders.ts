@@ -1,7 +1,6 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError } from '../../../base/core/errors.ts';
-import { createAsyncStorage, hasSlowAsyncStorage } from '../../../base/core/system.ts';
-import { currentFrames, newFrameName, runInFrame } from '../../../base/waiting/call-frames.ts';
+import { createAsyncStorage } from '../../../base/core/system.ts';
 import { waitAtMost } from '../../../base/waiting/timeout.ts';
 import { CLOSE_MS } from '../../../base/waiting/work.ts';
 
@@ -24,8 +23,6 @@ interface Holder {
   readonly ended: PromiseWithResolvers<void>;
   /** Whether the function is closing the store, which therefore does not wait for it. */
   isExempt: boolean;
-  /** Whether the function was admitted to a closing store only because a leader may have started it. */
-  readonly isTolerated: boolean;
   /** The open watches of a leader, which may follow them for its whole term. Other functions end by themselves. */
   readonly watches: Set<AbortController> | undefined;
 }
@@ -35,12 +32,9 @@ interface Callback {
   readonly holder?: Holder;
 }
 
-/**
- * The callbacks that enclose the current async context. Context tracking slows all promises, so it is enabled only
- * while a callback runs.
- */
+/** The callbacks that enclose the current async context. */
 const enclosingCallbacks = /* @__PURE__ */ createAsyncStorage<readonly Callback[]>();
-/** The running callbacks of all stores that use context tracking. */
+/** The running callbacks of all stores. */
 const running = /* @__PURE__ */ new Map<Callback, LockHolders>();
 /** Whether the synchronous start of a finite wait is running. */
 let isStartingFiniteWait = false;
@@ -66,8 +60,6 @@ export function runFiniteWait<Result>(wait: () => Result): Result {
  */
 export class LockHolders {
   readonly #holders = new Set<Holder>();
-  /** The leaders that are recognized by a stack frame instead of the async context, by the frame's name. */
-  readonly #leaders = new Map<string, Holder>();
   #isDraining = false;
 
   get isIdle(): boolean {
@@ -80,41 +72,29 @@ export class LockHolders {
 
   /**
    * Whether the caller may not take a new lock. While the store closes, only code inside a running lock callback may,
-   * because the store waits only for those callbacks. A stack does not show all code that a leader has started, so
-   * nobody is refused until such a leader has stopped.
+   * because the store waits only for those callbacks.
    */
   get refusesCaller(): boolean {
-    return this.#isDraining && this.#leaders.size === 0 && this.#callingHolders().length === 0;
+    return this.#isDraining && this.#callingHolders().length === 0;
   }
 
   /**
    * Runs a lock's callback, and tracks it until it finishes.
    *
-   * @param isLeader - a term can last for days, so it must not slow the process
+   * @param isLeader - whether `drain` also ends the callback's watches
    * @throws ClosedError while the store is closing, unless the caller already holds another lock
    */
   async run<Result>(lock: HeldLock, action: () => Result | Promise<Result>, isLeader = false): Promise<Result> {
     if (this.refusesCaller) throw new ClosedError('the store');
-    const isTolerated = this.#isDraining && this.#callingHolders().length === 0;
     const watches = isLeader ? new Set<AbortController>() : undefined;
-    const holder = { lock, ended: Promise.withResolvers<void>(), isExempt: false, isTolerated, watches };
+    const holder = { lock, ended: Promise.withResolvers<void>(), isExempt: false, watches };
     this.#holders.add(holder);
-    const frame = isLeader && hasSlowAsyncStorage() ? newFrameName() : undefined;
-    if (frame !== undefined) this.#leaders.set(frame, holder);
     try {
-      return await (frame === undefined ? this.#track({ holder }, action) : runInFrame(frame, action));
+      return await this.#track({ holder }, action);
     } finally {
-      if (frame !== undefined) this.#removeLeader(frame);
       this.#holders.delete(holder);
       holder.ended.resolve();
     }
-  }
-
-  /** Once the last leader has stopped, no leader needs the tolerated functions, so they are asked to stop too. */
-  #removeLeader(frame: string): void {
-    this.#leaders.delete(frame);
-    if (this.#leaders.size > 0) return;
-    for (const { lock, isTolerated } of this.#holders) if (isTolerated) lock.interrupt(new ClosedError('the store'));
   }
 
   /** Runs the handler of a task or a schedule; see {@link unblockHandler}. */
@@ -129,7 +109,6 @@ export class LockHolders {
       return await (enclosingCallbacks === undefined ? action() : enclosingCallbacks.run(callbacks, action));
     } finally {
       running.delete(callback);
-      if (running.size === 0) enclosingCallbacks?.disable();
     }
   }
 
@@ -194,8 +173,6 @@ export class LockHolders {
   }
 
   #callingHolders(): readonly Holder[] {
-    const frames = this.#leaders.size === 0 ? '' : currentFrames();
-    const leaders = [...this.#leaders].flatMap(([frame, holder]) => (frames.includes(frame) ? holder : []));
-    return [...this.#callers().flatMap(({ holder }) => holder ?? []), ...leaders];
+    return this.#callers().flatMap(({ holder }) => holder ?? []);
   }
 }

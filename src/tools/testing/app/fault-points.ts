@@ -268,10 +268,6 @@ export class FaultPoints {
     sent.then(end, end);
   }
 
-  close(): void {
-    this.#context.disable();
-  }
-
   /** The code of a compensation ends with the code of its step. */
   #originOf({ code }: Activity): Origin | undefined {
     return this.#originsByCode.get(code.replace(/^the \w+ of (?=the step )/, '')) ?? this.captureOrigin();

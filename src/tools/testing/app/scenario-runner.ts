@@ -132,8 +132,6 @@ async function runOnce(
   } catch (error) {
     for (const app of run.opened) await app.close().catch(() => {}); // the original error is more useful
     result.failure = { error: run.opened.at(-1)?.world.history.explain(error) ?? error };
-  } finally {
-    if (!timedOut.aborted) exploration.disable(); // after a timeout, the next test may be using it
   }
   result.worlds.push(...run.opened.map(({ world }) => world));
   return result;

@@ -111,7 +111,6 @@ export class AppWorld extends World {
   /** Removes the hooks that this world has installed in Node.js. */
   removeHooks(): void {
     process.off('unhandledRejection', this.#onUnhandled);
-    this.faultPoints.close();
   }
 
   async closeClients(): Promise<void> {

@@ -1,11 +1,10 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { LockTicket } from '../../../../src/services/coordination/recipes/grant.ts';
 import { LockHolders } from '../../../../src/services/coordination/recipes/holders.ts';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
-function setup(Holders = LockHolders) {
-  const [clock, holders] = [new VirtualClock(1000), new Holders()];
+function setup() {
+  const [clock, holders] = [new VirtualClock(1000), new LockHolders()];
   const hold = <Result>(action: () => Result | Promise<Result>, interrupt = () => {}) =>
     holders.run({ interrupt } as unknown as LockTicket, action);
   const until = (time: number) => new Promise<void>((resolve) => clock.after(time - clock.now(), resolve));
@@ -69,18 +68,4 @@ it("`exemptCaller` exempts the caller's enclosing lock callbacks from draining, 
   void hold(() => until(1200));
   void hold(() => hold(() => (holders.exemptCaller(), until(9000))));
   expect(await drain(5000)).toBe(1200);
-});
-
-it('context tracking is disabled only when the last lock callback of any app ends', async () => {
-  // The module counts the callbacks of the whole process, and other test files leave some running.
-  const url = new URL('../../../../src/services/coordination/recipes/holders.ts?copy', import.meta.url);
-  const copy = (await import(url.href)) as { LockHolders: typeof LockHolders };
-  const [disable, released] = [vi.spyOn(AsyncLocalStorage.prototype, 'disable'), Promise.withResolvers<void>()];
-  onTestFinished(() => disable.mockRestore());
-  const holding = setup(copy.LockHolders).hold(() => released.promise);
-  await setup(copy.LockHolders).hold(() => {});
-  expect(disable).not.toHaveBeenCalled();
-  released.resolve();
-  await holding;
-  expect(disable).toHaveBeenCalledOnce();
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { FaultPoints, type FaultPhase } from '../../../../src/tools/testing/app/fault-points.ts';
 import type { SimulatedProcess } from '../../../../src/tools/testing/app/process.ts';
 
@@ -8,7 +8,6 @@ const job = { code: 'mail', item: 'job 1' };
 /** The process freezes at the phase `freezesAt`, and `frozen` collects the callbacks that wait for it. */
 function open(freezesAt?: FaultPhase) {
   const [points, labels, frozen] = [new FaultPoints(), [] as string[], [] as (() => void)[]];
-  onTestFinished(() => points.close());
   points.inject = ({ label, phase }) => (labels.push(label), phase === freezesAt);
   const owner = {
     id: 'a',

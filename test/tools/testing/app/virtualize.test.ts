@@ -119,7 +119,6 @@ it('the simulation pauses until a crypto request is done', async () => {
 it("a crypto request's callback gets its results in the caller's async context", () => {
   const { clock, simProcess, callback } = fakeProcess();
   const context = new AsyncLocalStorage<string>();
-  onTestFinished(() => context.disable());
   const request = { ondone: (...results: unknown[]) => void callback(context.getStore(), ...results) };
   context.run('caller', () => virtualizeRequest(simProcess, request));
   request.ondone(null, 7);
