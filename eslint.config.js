@@ -93,6 +93,13 @@ const rawForms = [
   [callOf('queueMicrotask'), 'inMicrotask of base/core'],
   [callOf('emitWarning'), 'reporter or warn of base/core'],
   [callOf('checkOptionNames'), 'checkOptionKeys of base/core'],
+  ['CallExpression[callee.name=/^(btoa|atob)$/]', 'toBase64 or fromBase64 of Uint8Array'],
+  [`${callOf('padStart')}[arguments.0.value=2][callee.object.arguments.0.value=16]`, 'toHex of Uint8Array'],
+  ['Literal[regex.pattern=/^.p.(Surrogate|Cs).$/]', 'isWellFormed or toWellFormed'],
+  [
+    "NewExpression[callee.name='Promise'] > * > AssignmentExpression.body[left.type='Identifier']",
+    'Promise.withResolvers',
+  ],
   ['ImportExpression:not(TryStatement > .block *)', 'a static import, or a try block with notLoaded of base/core'],
   // For targets before ES2022, TypeScript moves private methods out of their class, where `super` is a syntax error.
   ["MethodDefinition[key.type='PrivateIdentifier'] Super", 'a private field with an arrow function'],

@@ -84,7 +84,6 @@ export { /** @deprecated internal */ FEATURES } from '../base/core/features.ts';
 export { /** @deprecated internal */ EventQueue } from '../base/collections/event-queue.ts';
 export { /** @deprecated internal */ isPlain } from '../base/core/is-plain.ts';
 export { /** @deprecated internal */ checkKey } from '../base/core/key.ts';
-export { /** @deprecated internal */ wellFormed } from '../base/core/key.ts';
 export { /** @deprecated internal */ LinkedMap } from '../base/collections/linked-map.ts';
 export { /** @deprecated internal */ inMicrotask } from '../base/core/microtask.ts';
 export { /** @deprecated internal */ NumberMap } from '../base/collections/number-map.ts';

@@ -11,7 +11,6 @@ import { WatchRecorder } from '../../src/tools/testing/conformance/store-fixture
 import { budget, isThorough } from '../support/budget.ts';
 import { costOfOne, fastClock, growthOf, idleCost, type Meter } from '../support/cost.ts';
 import { isInstalled } from '../support/servers/installed.ts';
-import { toArray } from '../support/to-array.ts';
 import { until } from '../support/until.ts';
 import * as engines from './cost/engines.ts';
 
@@ -92,7 +91,7 @@ const append = (stream: Stream<number>) => stream.append(newRecord());
 async function appendAndRead(stream: Stream<number>): Promise<void> {
   const { end } = await stream.status();
   await append(stream);
-  expect(await toArray(stream.read({ from: end, follow: false }))).toHaveLength(1);
+  expect(await Array.fromAsync(stream.read({ from: end, follow: false }))).toHaveLength(1);
 }
 
 for (const row of ROWS)

@@ -81,6 +81,24 @@ describe('lint rules for determinism', () => {
   });
 });
 
+describe('lint rules for built-in functions', () => {
+  const file = 'src/base/codec/bytes.ts';
+
+  it.each([
+    "btoa('a');",
+    "atob('YQ==');",
+    "[1].map((byte) => byte.toString(16).padStart(2, '0'));",
+    "/\\p{Surrogate}/u.test('a');",
+    'export let wake: unknown;\nawait new Promise((resolve) => (wake = resolve));',
+  ])('rejects %j, which the platform does in one call', async (code) => {
+    expect(await rulesBrokenBy(file, code)).toEqual([syntax]);
+  });
+
+  it.each(["(1).toString(16).padStart(8, '0');", "String(1).padStart(2, '0');"])('allows %j', async (code) => {
+    expect(await rulesBrokenBy(file, code)).toEqual([]);
+  });
+});
+
 describe('lint rules for import direction', () => {
   it.each([
     ['base/core/options.ts', '../id/gpid.ts'],

@@ -1,7 +1,6 @@
 import { isBytes } from '../core/bytes.ts';
 import { isPlain } from '../core/is-plain.ts';
 import { byteLength } from '../core/utf8.ts';
-import { isWellFormed } from './utf8.ts';
 
 /** The maximum nesting depth of a value. Transports allow 64 levels, and the enclosing message uses some of them. */
 const MAX_DEPTH = 50;
@@ -45,5 +44,5 @@ function sizeOfObject(value: object, depth: number, limit: number): number {
 
 /** The length in UTF-8; `Infinity` if the text has a lone surrogate, which would arrive as a different character. */
 function utf8Length(text: string): number {
-  return isWellFormed(text) ? byteLength(text) : Infinity;
+  return text.isWellFormed() ? byteLength(text) : Infinity;
 }

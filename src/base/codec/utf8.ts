@@ -17,8 +17,6 @@ const MAX_SURROGATE_CHARS = 50;
 /** The maximum encoded size of a string whose lone surrogates are preserved: three bytes for each character. */
 const MAX_SURROGATE_BYTES = 150;
 
-const LONE_SURROGATE = /\p{Surrogate}/u;
-
 const SURROGATE_WARNING =
   'a lone surrogate was encoded as U+FFFD; cut strings between characters, or send them as bytes';
 
@@ -48,7 +46,7 @@ export function encodeText(text: string, bytes: Uint8Array, start: number): numb
 /** Like {@link encodeText}, but preserves lone surrogates in short strings. */
 export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: number): number {
   const written = encodeText(text, bytes, start);
-  if (written === text.length || isWellFormed(text)) return written;
+  if (written === text.length || text.isWellFormed()) return written;
   if (text.length > MAX_SURROGATE_CHARS) {
     warnOnce(SURROGATE_WARNING, 'not-encodable', () => SURROGATE_WARNING);
     return written;
@@ -56,8 +54,7 @@ export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: 
   let at = start;
   for (const character of text) {
     const code = character.charCodeAt(0);
-    if (LONE_SURROGATE.test(character))
-      bytes.set([SURROGATE_LEAD, 0x80 | ((code >> 6) & 0x3f), 0x80 | (code & 0x3f)], at);
+    if (!character.isWellFormed()) bytes.set([SURROGATE_LEAD, 0x80 | ((code >> 6) & 0x3f), 0x80 | (code & 0x3f)], at);
     at += encoder.encode(character).length;
   }
   return written;
@@ -65,12 +62,7 @@ export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: 
 
 /** Whether {@link encodeKeepingSurrogates} would replace a lone surrogate in this string. */
 export function losesSurrogate(text: string): boolean {
-  return text.length > MAX_SURROGATE_CHARS && !isWellFormed(text);
-}
-
-/** Whether a string has no lone surrogate. The native method is faster, but older browsers lack it. */
-export function isWellFormed(text: string & { isWellFormed?(): boolean }): boolean {
-  return text.isWellFormed?.() ?? !LONE_SURROGATE.test(text);
+  return text.length > MAX_SURROGATE_CHARS && !text.isWellFormed();
 }
 
 /**

@@ -5,7 +5,6 @@
  * Unlike inline type tags, the lists cannot be confused with user data, and a receiver that ignores them still gets
  * plain data.
  */
-import { fromBase64, toBase64 } from '../core/binary-text.ts';
 import { isBytes } from '../core/bytes.ts';
 import { isDate } from '../core/date.ts';
 import { MalformedError } from '../core/errors.ts';
@@ -71,7 +70,7 @@ export function packTypes(message: object, isJson = false): object & TypePaths {
     if (!isBytes(value))
       throw new NotEncodableError(path.reduce<string>(pathTo, ''), 'is not plain data, a date or bytes; convert it');
     (paths.base64 ??= []).push([...path]);
-    return toBase64(value);
+    return value.toBase64();
   });
   return packed === undefined ? message : { ...packed, ...paths };
 }
@@ -116,7 +115,7 @@ function restore(message: object, list: keyof TypePaths, convert: (value: unknow
 
 function decodeBase64(text: string): Uint8Array {
   try {
-    return fromBase64(text);
+    return Uint8Array.fromBase64(text);
   } catch (cause) {
     throw new MalformedError('the peer sent bytes that are not base64', { cause, outcome: 'unknown' });
   }

@@ -207,8 +207,7 @@ function scalarsOf(value: unknown): string[] {
 function redact(message: string, text: string): string {
   if (text === '') return message;
   if (text.length <= MATCH_PREFIX_LENGTH) {
-    const escaped = text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-    return message.replace(new RegExp(`(?<!\\w)${escaped}(?!\\w)`, 'gi'), '…');
+    return message.replace(new RegExp(`(?<!\\w)${RegExp.escape(text)}(?!\\w)`, 'gi'), '…');
   }
   const [haystack, needle] = [message.toLowerCase(), text.toLowerCase()];
   const start = haystack.indexOf(needle.slice(0, MATCH_PREFIX_LENGTH));

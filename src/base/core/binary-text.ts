@@ -53,10 +53,5 @@ export function keyText(binary: string): string {
 
 /** Encodes bytes, or a string's UTF-8 bytes, as base64. */
 export function toBase64(value: string | Uint8Array): string {
-  return btoa(toBinary(value));
-}
-
-/** Decodes base64 to bytes. @throws DOMException for invalid base64 */
-export function fromBase64(text: string): Uint8Array {
-  return toBytes(atob(text));
+  return (typeof value === 'string' ? encoder.encode(value) : value).toBase64();
 }

@@ -9,18 +9,7 @@ export type Key = string | number;
  * @throws QuorateError with code `invalid-key`
  */
 export function checkKey<K extends Key>(key: K): K {
-  if (typeof key === 'string') return wellFormed(key) as K;
+  if (typeof key === 'string') return key.toWellFormed() as K;
   if (Number.isFinite(key)) return (key === 0 ? 0 : key) as K; // normalize -0
   throw new QuorateError('invalid-key', `the key is ${describeValue(key)}; it must be a string or a finite number`);
-}
-
-/** Types the native `String.prototype.isWellFormed`, which only newer engines have. It is O(1) for Latin-1 strings. */
-interface ModernString {
-  isWellFormed?(): boolean;
-}
-
-/** Replaces each lone surrogate in a string with U+FFFD, since UTF-8 cannot encode it. */
-export function wellFormed(text: string): string {
-  if ((text as ModernString).isWellFormed?.() === true) return text;
-  return text.replace(/\p{Surrogate}/gu, '\uFFFD');
 }

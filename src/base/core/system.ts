@@ -95,22 +95,18 @@ export function systemSeed(): number {
 
 /** 128 random bits in hexadecimal. Avoids `crypto.randomUUID`, which is missing on pages served over plain HTTP. */
 export function systemRandomId(): string {
-  return hexOf(crypto.getRandomValues(new Uint8Array(16)));
-}
-
-function hexOf(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  return crypto.getRandomValues(new Uint8Array(16)).toHex();
 }
 
 /** The SHA-256 hash of a string, in base64. Uses Web Crypto. */
 export async function sha256(text: string): Promise<string> {
   const digest = await crypto.subtle.digest('SHA-256', encoder.encode(text));
-  return btoa(String.fromCharCode(...new Uint8Array(digest)));
+  return new Uint8Array(digest).toBase64();
 }
 
 /** SHA-1 of a string, in hexadecimal digits, as Redis names its scripts. */
 export async function sha1(text: string): Promise<string> {
-  return hexOf(new Uint8Array(await crypto.subtle.digest('SHA-1', encoder.encode(text))));
+  return new Uint8Array(await crypto.subtle.digest('SHA-1', encoder.encode(text))).toHex();
 }
 
 /** Parses the HTTP header `Retry-After`, in seconds or as a date, into milliseconds (RFC 9110, section 10.2.3). */

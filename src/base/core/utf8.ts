@@ -39,7 +39,7 @@ function createEncoder(): Utf8Encoder {
   if (typeof TextEncoder === 'function') return new TextEncoder();
   return {
     encode(text) {
-      const parts = encodeURIComponent(text.replace(/\p{Cs}/gu, '\uFFFD')).match(/%..|./g) ?? [];
+      const parts = encodeURIComponent(text.toWellFormed()).match(/%..|./g) ?? [];
       return Uint8Array.from(parts, (part) => (part.length > 1 ? parseInt(part.slice(1), 16) : part.charCodeAt(0)));
     },
     encodeInto(text, target) {
@@ -62,7 +62,7 @@ export function createDecoder(options: { fatal?: boolean; ignoreBOM?: boolean })
   if (typeof TextDecoder === 'function') return new TextDecoder('utf-8', { fatal, ignoreBOM });
   return {
     decode(bytes = new Uint8Array()) {
-      const escaped = Array.from(bytes, (byte) => `%${byte.toString(16).padStart(2, '0')}`).join('');
+      const escaped = bytes.toHex().replace(/../g, '%$&');
       const text = fatal ? decodeURIComponent(escaped) : escaped.replace(CHARACTER, decodeOrReplace);
       return ignoreBOM ? text : text.replace(/^\uFEFF/, '');
     },

@@ -83,8 +83,7 @@ export class KetamaRing extends Ring {
  */
 function checkMd5(md5: Md5): Md5 {
   const digest: unknown = typeof md5 === 'function' ? md5(new Uint8Array(0)) : undefined;
-  const hex = isBytes(digest) ? Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')) : [];
-  if (hex.join('') === MD5_OF_EMPTY) return md5;
+  if (isBytes(digest) && digest.toHex() === MD5_OF_EMPTY) return md5;
   const allowed = 'a function that returns the 16 bytes of MD5, such as md5 of quorate/hashing/node';
   throw new InvalidOptionError('md5', md5, allowed);
 }

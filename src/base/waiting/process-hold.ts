@@ -56,14 +56,14 @@ interface WorkerdGlobals {
  * stops once it has responded or its client has left, and not even `finally` runs. Does nothing on other platforms.
  */
 export function holdRequest(): Cancel {
-  let release = doNothing;
-  if (!isWorkerd) return release;
+  if (!isWorkerd) return doNothing;
+  const { promise, resolve: release } = Promise.withResolvers<void>();
   try {
     // If a request waits for another request and has no timer, workerd considers it hung and cancels it. Only the
     // request that set a timer can clear it, but `release` may be called from another request. So clear the timer in a
     // promise callback, which runs in the request that created the promise.
     const pending = setInterval(doNothing, LONGEST_TIMER_MS);
-    const released = new Promise<void>((resolve) => (release = resolve)).then(() => clearInterval(pending));
+    const released = promise.then(() => clearInterval(pending));
     (globalThis as WorkerdGlobals).process?.getBuiltinModule?.('cloudflare:workers')?.waitUntil?.(released);
   } catch {
     // `setInterval` throws while a module is loading, which cannot be detected in advance. No request is running then,

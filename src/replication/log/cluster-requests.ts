@@ -73,7 +73,7 @@ export class ClientCluster implements CalledCluster {
     const { since, members } = this.#candidate;
     members.add(from);
     if (this.#members.size === 1 && this.#clock.now() - since < SINGLE_MEMBER_DELAY_MS) return;
-    if ([...this.#members].every((id) => members.has(id))) this.#expectedId = actualId;
+    if (this.#members.isSubsetOf(members)) this.#expectedId = actualId;
   }
 }
 

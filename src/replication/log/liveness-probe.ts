@@ -52,8 +52,8 @@ export class LivenessProbe<Message> {
     const { clock, electionTimeoutMs: timeoutMs, triggerHeartbeat } = this.#options;
     const alive: NodeId[] = [];
     const controller = new AbortController();
-    let finish!: () => void;
-    const finished = new Promise<void>((resolve) => (finish = resolve));
+    const finished = Promise.withResolvers<void>();
+    const finish = (): void => finished.resolve();
     const onReply = (from: NodeId): void => {
       if (alive.includes(from)) return;
       alive.push(from);
@@ -63,7 +63,7 @@ export class LivenessProbe<Message> {
     const unwatch = watchTimeout({ clock, timeoutMs, signal }, finish, finish);
     this.#probes.add(probe);
     triggerHeartbeat(controller.signal);
-    await finished;
+    await finished.promise;
     this.#probes.delete(probe);
     unwatch();
     controller.abort();

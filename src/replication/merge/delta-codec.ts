@@ -2,7 +2,7 @@ import { decodeContext, encodeContext, hasDot, type CausalContext } from '../../
 import { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
 import { checkBytes, copyBytes } from '../../base/core/bytes.ts';
 import { MalformedError } from '../../base/core/errors.ts';
-import { wellFormed, type Key } from '../../base/core/key.ts';
+import { type Key } from '../../base/core/key.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import type { Delta, DeltaEntry } from './store.ts';
 
@@ -132,7 +132,7 @@ function readEntries(reader: ByteReader, actor: NodeId, context: CausalContext, 
 function readKey(reader: ByteReader): Key {
   const kind = reader.byte();
   if (kind === KEY_SHORT_TEXT) return reader.ascii();
-  if (kind === KEY_TEXT) return wellFormed(reader.text());
+  if (kind === KEY_TEXT) return reader.text().toWellFormed();
   if (kind === KEY_UINT) return reader.count();
   const number = kind === KEY_NUMBER ? reader.number() : NaN;
   if (!Number.isFinite(number) || Object.is(number, -0)) throw malformedError();

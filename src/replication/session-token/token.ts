@@ -3,7 +3,6 @@
  * `shard=epoch.index` for each shard that the client has used.
  */
 import { InvalidOptionError, MalformedError, OverloadedError } from '../../base/core/errors.ts';
-import { wellFormed } from '../../base/core/key.ts';
 import { checkList, checkRecord } from '../../base/core/options.ts';
 import { isCount } from '../../base/core/parsing.ts';
 
@@ -106,7 +105,7 @@ export function formatToken(token: SessionToken | string): string {
   if (shards.length > MAX_SHARDS) throw new InvalidOptionError('token', token, `at most ${MAX_SHARDS} shards long`);
   const parts = shards.map(([shard, position]) => {
     if (!isPosition(position)) throw new InvalidOptionError(`token.${shard}`, position, 'a position: { epoch, index }');
-    if (wellFormed(shard) !== shard) throw new InvalidOptionError('a shard name', shard, 'well-formed Unicode');
+    if (!shard.isWellFormed()) throw new InvalidOptionError('a shard name', shard, 'well-formed Unicode');
     return `${encodeURIComponent(shard)}=${position.epoch}.${position.index}`;
   });
   return `${VERSION}:${parts.join(';')}`;

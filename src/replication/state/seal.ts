@@ -4,7 +4,6 @@ import { warnOnToString } from '../../base/codec/not-a-buffer.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import { shared } from '../../base/core/copies.ts';
 import { isPlain } from '../../base/core/is-plain.ts';
-import { wellFormed } from '../../base/core/key.ts';
 
 /** The nesting limit of the codec. */
 const MAX_DEPTH = 64;
@@ -55,7 +54,7 @@ export function copySealed<V>(value: V): V {
 function sealPart(value: unknown, path: string, depthLeft: number): unknown {
   switch (typeof value) {
     case 'string':
-      return wellFormed(value);
+      return value.toWellFormed();
     case 'boolean':
       return value;
     case 'number':
@@ -82,7 +81,7 @@ function sealObject(value: object, path: string, depthLeft: number): object {
     const part = (value as Record<string, unknown>)[name];
     const partPath = path === '' ? name : `${path}.${name}`;
     if (name === '__proto__') throw new NotEncodableError(partPath, 'is a key that is not allowed');
-    const key = name.length > MAX_LOSSLESS_KEY_LENGTH ? wellFormed(name) : name;
+    const key = name.length > MAX_LOSSLESS_KEY_LENGTH ? name.toWellFormed() : name;
     // Undefined fields are omitted, as in the codec.
     if (part !== undefined) sealed[key] = sealPart(part, partPath, depthLeft);
   }
@@ -97,7 +96,7 @@ function sealArray(value: readonly unknown[], path: string, depthLeft: number): 
   const sealed = new Array<unknown>(value.length);
   for (let at = 0; at < value.length; at++) {
     const part = value[at];
-    if (typeof part === 'string') sealed[at] = wellFormed(part);
+    if (typeof part === 'string') sealed[at] = part.toWellFormed();
     else if (Number.isInteger(part)) sealed[at] = (part as number) + 0;
     else sealed[at] = sealPart(part, `${path}[${at}]`, depthLeft);
   }

@@ -3,7 +3,6 @@
  * in the log, and the data is migrated or reverted to the version that most voters want.
  */
 import { QuorateError } from '../../base/core/errors.ts';
-import { wellFormed } from '../../base/core/key.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import type { MemberProblem } from '../log/problems.ts';
 import { belongsToPart, NO_STATE } from './combine.ts';
@@ -86,7 +85,7 @@ export class Versions {
   /** Records that this member's migration threw. It is retried after a restart. */
   recordFailure(message: string): void {
     // Make the string well-formed, so that it still compares equal after encoding.
-    this.#failure = wellFormed(message.slice(0, MAX_FAILURE_LENGTH));
+    this.#failure = message.slice(0, MAX_FAILURE_LENGTH).toWellFormed();
   }
 
   /** The version to which `member` should now migrate or revert the data; `null` if it should do neither. */

@@ -7,12 +7,6 @@ import type { CoordinationStore, Guard, PutOptions, WriteOptions } from './store
 
 type Limits = Pick<CoordinationStore, 'engine' | 'caps'>;
 
-/**
- * Matches an unpaired UTF-16 surrogate. Keys must not contain any: they all encode to the same UTF-8 bytes, so distinct
- * keys would collide.
- */
-const LONE_SURROGATE = /\p{Surrogate}/u;
-
 /** Checks that a key is a non-empty string that the engine can store. @throws QuorateError with code `invalid-key` */
 export function checkKey({ engine, caps }: Limits, key: string): string {
   if (typeof key !== 'string' || key === '') {
@@ -31,7 +25,8 @@ export function checkPrefix({ engine, caps }: Limits, prefix: string): string {
 }
 
 function checkKeyText(engine: string, maxBytes: number, key: string): string {
-  if (key.includes('\0') || LONE_SURROGATE.test(key)) {
+  // All lone surrogates encode to the same UTF-8 bytes, so distinct keys would collide.
+  if (key.includes('\0') || !key.isWellFormed()) {
     throw new QuorateError(
       'invalid-key',
       `the key ${describeValue(key)} contains a NUL or a lone surrogate; remove it`,
@@ -115,7 +110,7 @@ export function requireFencing({ engine, caps }: CoordinationStore, unsafe: bool
 
 /** Escapes a name for use in a key, so that the keys of `a` and `a/b` do not overlap. @throws InvalidOptionError */
 export function checkName(name: string): string {
-  if (typeof name === 'string' && name !== '' && !LONE_SURROGATE.test(name)) return encodeURIComponent(name);
+  if (typeof name === 'string' && name !== '' && name.isWellFormed()) return encodeURIComponent(name);
   throw new InvalidOptionError('name', name, 'a non-empty string');
 }
 

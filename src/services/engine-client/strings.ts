@@ -1,4 +1,3 @@
-import { isWellFormed } from '../../base/codec/utf8.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 import { encodeJson, type JsonTarget } from '../../base/core/json-loss.ts';
 import { byteLength } from '../../base/core/utf8.ts';
@@ -20,7 +19,7 @@ export function checkName(option: string, name: unknown, maxLength = 64): string
  */
 export function checkLabel(option: string, text: unknown): string {
   const fits = typeof text === 'string' && (3 * text.length <= MAX_NAME_BYTES || byteLength(text) <= MAX_NAME_BYTES);
-  if (fits && text !== '' && isWellFormed(text) && !text.includes('\0')) return text;
+  if (fits && text !== '' && text.isWellFormed() && !text.includes('\0')) return text;
   throw new InvalidOptionError(
     option,
     text,

@@ -1,4 +1,3 @@
-import { isWellFormed } from '../../base/codec/utf8.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkRecord } from '../../base/core/options.ts';
@@ -46,6 +45,6 @@ function keyOf(key: string): string {
 }
 
 function checkText(option: string, text: unknown): string {
-  if (typeof text === 'string' && isWellFormed(text)) return text;
+  if (typeof text === 'string' && text.isWellFormed()) return text;
   throw new InvalidOptionError(option, text, 'a string without lone surrogates; write bytes as "base64:..."');
 }

@@ -2,7 +2,7 @@
  * Encodes arbitrary bytes in the string fields of a `NewRecord`. Valid UTF-8 is normally stored as it is, and anything
  * else as `base64:...`. See decision 38.
  */
-import { fromBase64, toBase64 } from '../../base/core/binary-text.ts';
+import { toBase64 } from '../../base/core/binary-text.ts';
 import { equalBytes } from '../../base/core/bytes.ts';
 import { tryOrUndefined } from '../../base/core/callback-results.ts';
 import { byteLength, createDecoder, encoder } from '../../base/core/utf8.ts';
@@ -44,7 +44,14 @@ export function escapeValues(values: readonly Value[]): string {
 /** Reverses {@link escapeValues}. A string that is not validly escaped is taken literally. */
 export function unescapeValues(text: string): readonly Value[] {
   if (!text.startsWith(PREFIX)) return [text];
-  return tryOrUndefined(() => text.slice(PREFIX.length).split(',').map(fromBase64)) ?? [text];
+  return (
+    tryOrUndefined(() =>
+      text
+        .slice(PREFIX.length)
+        .split(',')
+        .map((part) => Uint8Array.fromBase64(part)),
+    ) ?? [text]
+  );
 }
 
 /** The same as {@link unescapeValues} for a key or data, which is never a list. */

@@ -1,4 +1,3 @@
-import { isWellFormed } from '../../base/codec/utf8.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError, MalformedError, QuorateError } from '../../base/core/errors.ts';
 import type { JsonTarget } from '../../base/core/json-loss.ts';
@@ -171,7 +170,7 @@ export function checkHeaders(headers: Readonly<Record<string, string>>): NewReco
         name,
         `1 to 64 letters, digits and _ . -, not starting with quorate-${COPY_HINT}`,
       );
-    if (typeof value !== 'string' || !isWellFormed(value) || value.includes('\0'))
+    if (typeof value !== 'string' || !value.isWellFormed() || value.includes('\0'))
       throw new InvalidOptionError(`headers.${name}`, value, 'a string without NUL or lone surrogates');
   }
   return checkHeaderSize(Object.fromEntries(entries));

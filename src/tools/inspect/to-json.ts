@@ -1,4 +1,3 @@
-import { toBase64 } from '../../base/core/binary-text.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import { isDate } from '../../base/core/date.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
@@ -45,7 +44,7 @@ class Conversion {
   }
 
   #convertObject(value: object): Json | undefined {
-    if (isBytes(value)) return toBase64(value.subarray(0, MAX_VALUES));
+    if (isBytes(value)) return value.subarray(0, MAX_VALUES).toBase64();
     if (isDate(value)) return Number.isNaN(value.getTime()) ? 'Invalid Date' : value.toISOString();
     if (this.#ancestors.has(value)) return OMITTED;
     this.#ancestors.add(value);

@@ -1,6 +1,5 @@
 /** The two text formats in which metrics are served: the Prometheus text format and OpenMetrics. */
 import type { HistogramStatus } from '../../base/core/histogram.ts';
-import { wellFormed } from '../../base/core/key.ts';
 import type { Metric } from './metric.ts';
 
 /** The fields of a metric that determine its series names. */
@@ -67,7 +66,7 @@ export function reservedNames(metric: MetricIdentity): string[] {
 
 /** Formats a label as `name="value"`. Both formats use this syntax. */
 export function labelText(name: string, value: string): string {
-  const text = wellFormed(String(value));
+  const text = String(value).toWellFormed();
   return `${name}="${/["\\\n]/.test(text) ? escapeText(text) : text}"`;
 }
 

@@ -79,6 +79,9 @@ function renderAll<T>(parts: readonly T[], renderItem: (part: T) => string = ren
 }
 
 function renderBytes(bytes: Uint8Array): string {
-  const shown = Array.from(bytes.subarray(0, 16), (byte) => byte.toString(16).padStart(2, '0')).join(' ');
+  const shown = bytes
+    .subarray(0, 16)
+    .toHex()
+    .replace(/..(?!$)/g, '$& ');
   return `${bytes.length} bytes <${shown}${bytes.length > 16 ? ' ...' : ''}>`;
 }

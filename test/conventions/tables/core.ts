@@ -12,7 +12,7 @@ export default {
       inMicrotask isBytes isCount isIdentity isNodeId isPlain isQuorateError isShortage isTemporary
       joinBytes nextRandom nextUint32 onAbort onDeadline parseAddress pause 
       readCount readText reasonOf seedRandom seededRandom streamOf systemClock systemNow systemRandom
-      systemSeed tell trySend wellFormed withAnySignal writeCount
+      systemSeed tell trySend withAnySignal writeCount
       httpStatusOf isFinal meaningOf wasNotSent`,
     rows: {
       drained: {

@@ -8,7 +8,6 @@ import { SLOW_MS } from '../../../src/services/stream/append-queue.ts';
 import { REPAIR_INTERVAL_MS } from '../../../src/services/stream/embedded/repairs.ts';
 import type { Appended } from '../../../src/services/stream/engine.ts';
 import { IdCollisionResolver, USER_ID_MARKER } from '../../../src/services/stream/id-collision-resolver.ts';
-import { toArray } from '../../support/to-array.ts';
 import { drive } from '../../services/jobs/drive.ts';
 import { unavailable } from '../../services/jobs/world.ts';
 import { bareMember } from '../../services/stream/embedded/bare-member.ts';
@@ -31,7 +30,7 @@ async function memberWithFile() {
   const member = await bareMember();
   const { machine, files, sources, clock } = member;
   for (let count = 0; count < 9; count++) await member.append(0);
-  await toArray(machine.snapshot());
+  await Array.fromAsync(machine.snapshot());
   machine.start();
   const intact = await files.read(FILE, 0, Infinity);
   const size = intact.length / 9;

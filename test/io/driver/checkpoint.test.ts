@@ -4,13 +4,12 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { decodeBlocks } from '../../../src/io/driver/blocks.ts';
 import { recordChunks } from '../../../src/io/driver/record-checkpoints.ts';
 import { replayGroup } from '../../../src/io/driver/replay-group.ts';
-import { toArray } from '../../support/to-array.ts';
 
 describe('checkpoint chunks', () => {
   it('round-trips records that span several chunks', async () => {
     const records = [0, 70_000, 1, 40_000, 40_000, 0, 3].map((length, i) => new Uint8Array(length).fill(i));
-    expect(await toArray(recordChunks(records))).toHaveLength(3);
-    const read = await toArray(decodeBlocks(recordChunks(records), 'the checkpoint'));
+    expect(await Array.fromAsync(recordChunks(records))).toHaveLength(3);
+    const read = await Array.fromAsync(decodeBlocks(recordChunks(records), 'the checkpoint'));
     expect(read.map((record) => record.join())).toEqual(records.map((record) => record.join()));
   });
 
@@ -19,7 +18,7 @@ describe('checkpoint chunks', () => {
     ['gone', null],
   ])('rejects instead of mixing bytes if the checkpoint is %s during a read', async (_, second) => {
     const first = { sequence: 1, offset: 0, size: 2, data: Uint8Array.of(1) };
-    const read = toArray(chunksOf(async (offset) => (offset === 0 ? first : second)));
+    const read = Array.fromAsync(chunksOf(async (offset) => (offset === 0 ? first : second)));
     await expect(read).rejects.toMatchObject({ code: 'checkpoint-replaced' });
   });
 });

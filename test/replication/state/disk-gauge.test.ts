@@ -12,7 +12,9 @@ it.each([
   [50, 333, false],
   [4, 333, true],
 ])('with %i of %i GB free, a disk is nearly full: %s', (free, blocks, isNearlyFull) => {
-  const statfs = vi.spyOn(fs, 'statfsSync').mockReturnValue({ bsize: 1e9, blocks, bfree: free, bavail: free } as never);
+  const statfs = vi
+    .spyOn(fs, 'statfsSync')
+    .mockReturnValue({ frsize: 1e9, blocks, bfree: free, bavail: free } as never);
   syncBuiltinESMExports();
   onTestFinished(() => {
     statfs.mockRestore();
@@ -52,20 +54,20 @@ it.each([
   [60, false],
   [59, true],
 ])('with %i bytes free and 30 reserved for streams, a disk is nearly full: %s', (free, isNearlyFull) => {
-  const { capacity, internals } = gaugeOn(() => ({ bsize: 1, blocks: 100, bfree: free, bavail: free }));
+  const { capacity, internals } = gaugeOn(() => ({ frsize: 1, blocks: 100, bfree: free, bavail: free }));
   internals.diskGuard = { reserveOf: () => 30, isLow: () => false };
   expect(capacity.read()).toMatchObject([{ resource: 'disk', isNearlyFull }]);
 });
 
 it('a node measures the current usage of its disk', () => {
   let free = 9;
-  const { internals } = gaugeOn(() => ({ bsize: 10, blocks: 9, bfree: free, bavail: free }));
+  const { internals } = gaugeOn(() => ({ frsize: 10, blocks: 9, bfree: free, bavail: free }));
   free = 2;
   expect(internals.measureDisk!()).toEqual({ used: 70, limit: 90 });
 });
 
 it.each([
-  ['reports no blocks', () => ({ bsize: 10, blocks: 0, bfree: 0, bavail: 0 })],
+  ['reports no blocks', () => ({ frsize: 10, blocks: 0, bfree: 0, bavail: 0 })],
   [
     'fails',
     () => {

@@ -6,7 +6,6 @@ import { murmur2 } from '../../../src/services/stream/kafka/record.ts';
 import { plainDraft, plainRecord } from '../../../src/services/stream/nats/format.ts';
 import { toMap } from '../../../src/services/stream/nats/server.ts';
 import { JSON_FORMAT, toNewRecord } from '../../../src/services/stream/record.ts';
-import { toArray } from '../../support/to-array.ts';
 import { test as onKafka } from './kafka/engine-fixtures.ts';
 import { dataIn, World } from './world.ts';
 
@@ -44,7 +43,7 @@ describe("a stream with `format: 'bytes'`", () => {
     const world = new World();
     const stream = world.open().stream('s', { format });
     await world.end(stream.append(DRAFTS));
-    expect((await toArray(stream.read())).map(contentOf)).toEqual(DRAFTS);
+    expect((await Array.fromAsync(stream.read())).map(contentOf)).toEqual(DRAFTS);
     const handler = vi.fn<(content: unknown) => void>(fail);
     const consumer = stream.consume('g', (record) => handler(contentOf(record)), { maxAttempts: 1 });
     await world.end(consumer.group.untilCaughtUp());
@@ -62,7 +61,7 @@ describe("a stream with `format: 'bytes'`", () => {
       expect(await dataIn(stream.readKey(key!))).toEqual([data]);
       await stream.erase(key!);
     }
-    expect(await toArray(stream.read())).toEqual([]);
+    expect(await Array.fromAsync(stream.read())).toEqual([]);
   });
 
   it('passes the raw bytes to the schema', async () => {
@@ -79,7 +78,7 @@ describe("a stream with `format: 'bytes'`", () => {
     const streams = world.open();
     const drafts = [null, bytes('null'), bytes('"\xff"')].map((data) => ({ key: '', data, headers: { h: '1' } }));
     await world.end(streams.stream('s', { format }).append(drafts));
-    const read = (await toArray(streams.stream('s').read())).map(contentOf);
+    const read = (await Array.fromAsync(streams.stream('s').read())).map(contentOf);
     expect(read).toEqual([null, null, '\ufffd'].map((data) => ({ key: 'base64:', data, headers: { h: '1' } })));
   });
 
@@ -116,7 +115,7 @@ describe('large numbers in JSON records', () => {
     const world = new World();
     const streams = world.open({}, { log });
     await world.end(streams.stream('s', { format }).append(all.map((text) => ({ data: bytes(text) }))));
-    expect((await toArray(streams.stream('s').read())).map(({ json }) => json)).toEqual(all);
+    expect((await Array.fromAsync(streams.stream('s').read())).map(({ json }) => json)).toEqual(all);
     expect(log.mock.calls).toEqual([
       ['warn', expect.stringMatching(/stream s.*record.json/), { code: 'not-encodable' }],
     ]);
@@ -186,7 +185,7 @@ describe('binary records on Kafka', () => {
       const source = streams.stream('source', { format, partitions: 1 });
       for (const data of [bytes('null'), null]) {
         await source.append({ key: 'a', data });
-        await toArray(source.read());
+        await Array.fromAsync(source.read());
         await stream.append({ key: 'a', data: null });
       }
       expect(kafka.partitionsOf('s')[0]!.messages.map(({ value }) => value?.toString())).toEqual(['null', undefined]);

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { StreamEngine } from '../../../src/entries/stream.ts';
 import { MemoryStreamEngine } from '../../../src/services/stream/memory.ts';
-import { toArray } from '../../support/to-array.ts';
 import { range } from '../jobs/world.ts';
 import { World } from './world.ts';
 
@@ -67,7 +66,7 @@ describe('a failover that loses records', () => {
     const batches = stream.readBatches();
     await world.end(batches.next());
     await failOver(range(3000).map((n) => `new ${n}`));
-    await expect(world.end(toArray(batches))).rejects.toMatchObject(lost);
+    await expect(world.end(Array.fromAsync(batches))).rejects.toMatchObject(lost);
   });
 
   it.each([

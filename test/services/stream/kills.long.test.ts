@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import type { StreamRecord } from '../../../src/entries/stream.ts';
 import { bundledForTests } from '../../e2e/process/bundle.ts';
 import { installedEngines, FAULTS, startReplicas } from '../../e2e/process/replicas.ts';
-import { toArray } from '../../support/to-array.ts';
 import { GROUPS, LAYOUT, openReplica } from './kill-setup.ts';
 
 const program = bundledForTests(['test/services/stream/kill-process.ts']);
@@ -60,7 +59,7 @@ describe.each(installedEngines('embedded', 'postgres', 'mariadb', 'redis', 'nats
         });
 
         const lines = linesNow();
-        const records = await toArray(stream.read());
+        const records = await Array.fromAsync(stream.read());
         await caughtUp();
         const ids = new Set(records.map(({ id }) => id));
         const later = linesNow()

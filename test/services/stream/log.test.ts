@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { Streams, type StreamEngine, type Stream } from '../../../src/entries/stream.ts';
-import { toArray } from '../../support/to-array.ts';
 import { unavailable, never, range } from '../jobs/world.ts';
 import { dataIn, World } from './world.ts';
 
@@ -174,7 +173,7 @@ describe('invalid input', () => {
     const calls = [
       plain.append(good, { expected: 0 }),
       plain.erase('k'),
-      toArray(plain.readKey('k')),
+      Array.fromAsync(plain.readKey('k')),
       events.trim('end'),
     ];
     expect(await world.end(Promise.allSettled(calls))).toMatchObject(
@@ -199,14 +198,14 @@ describe('reading', () => {
     const world = new World();
     const stream = world.open().stream('s', { partitions: 256 });
     await world.end(stream.append([{ key: 'hello', data: 0 }]));
-    expect(await world.end(toArray(stream.read()))).toMatchObject([{ partition: 0x248bfa47 % 256 }]);
+    expect(await world.end(Array.fromAsync(stream.read()))).toMatchObject([{ partition: 0x248bfa47 % 256 }]);
   });
 
   it("resumes all partitions from any record's position", async () => {
     const world = new World();
     const stream = world.open().stream<number>('s', { partitions: 3 });
     await world.end(stream.append(numbers(12, 12)));
-    const records = await world.end(toArray(stream.read()));
+    const records = await world.end(Array.fromAsync(stream.read()));
     for (const [at, { position }] of records.entries()) {
       const rest = await world.end(dataIn(stream.read({ from: position })));
       expect(sorted(rest)).toEqual(sorted(records.slice(at + 1).map(({ data }) => data)));
@@ -242,11 +241,11 @@ describe('reading', () => {
     const [one, two] = [world.open().stream('one'), world.open().stream('two')];
     const { position } = await world.end(one.append(numbers(2)));
     const refusal = { code: 'foreign-position' };
-    await expect(world.end(toArray(two.read({ from: position })))).rejects.toMatchObject(refusal);
-    await expect(world.end(toArray(one.read({ from: `${position}0` })))).rejects.toThrow('lost records');
+    await expect(world.end(Array.fromAsync(two.read({ from: position })))).rejects.toMatchObject(refusal);
+    await expect(world.end(Array.fromAsync(one.read({ from: `${position}0` })))).rejects.toThrow('lost records');
     await world.end(one.delete());
     await world.end(one.append(numbers(5)));
-    await expect(world.end(toArray(one.read({ from: position })))).rejects.toMatchObject(refusal);
+    await expect(world.end(Array.fromAsync(one.read({ from: position })))).rejects.toMatchObject(refusal);
     expect(() => one.read({ from: '17' })).toThrow("'start', 'end', a Date");
   });
 
@@ -254,8 +253,10 @@ describe('reading', () => {
     const world = new World();
     const stream = world.open().stream('s', { partitions: 2 });
     const { position } = await world.end(stream.append({ key: 'hello', data: 0 }));
-    await expect(world.end(toArray(stream.read({ from: position })))).rejects.toThrow('covers only partition 1');
-    expect(await world.end(toArray(stream.read({ from: position, partition: 1 })))).toEqual([]);
+    await expect(world.end(Array.fromAsync(stream.read({ from: position })))).rejects.toThrow(
+      'covers only partition 1',
+    );
+    expect(await world.end(Array.fromAsync(stream.read({ from: position, partition: 1 })))).toEqual([]);
   });
 
   it('yields records up to the first that fails the schema, then throws with its position', async () => {
@@ -278,7 +279,7 @@ describe('reading', () => {
     const world = new World();
     const stream = world.open().stream('s', { versioned: true, partitions: 2 });
     await world.end(Promise.all([stream.append(numbers(1000, 1)), stream.append(numbers(20, 2))]));
-    const records = await world.end(toArray(stream.readKey('k0', { afterVersion: 5 })));
+    const records = await world.end(Array.fromAsync(stream.readKey('k0', { afterVersion: 5 })));
     expect(records.map(({ version }) => version)).toEqual(range(1005).map((n) => n + 6));
   });
 });
@@ -360,7 +361,9 @@ describe('retention', () => {
     const { position } = await world.end(stream.append({ data: 0 }));
     await world.end(stream.append(numbers(100)));
     await world.run(10);
-    await expect(world.end(toArray(stream.read({ from: position })))).rejects.toMatchObject({ code: 'trimmed' });
+    await expect(world.end(Array.fromAsync(stream.read({ from: position })))).rejects.toMatchObject({
+      code: 'trimmed',
+    });
     expect((await world.end(stream.status())).bounds[0]!.bytes).toBeLessThan(1100);
   });
 
@@ -411,7 +414,7 @@ describe('a stream with three records', () => {
 
   it('rejects a position in a partition that does not exist', async () => {
     const { world, stream, info } = await filled();
-    await expect(world.end(toArray(stream.read({ from: `${info.id}:0.0,1.0` })))).rejects.toMatchObject({
+    await expect(world.end(Array.fromAsync(stream.read({ from: `${info.id}:0.0,1.0` })))).rejects.toMatchObject({
       code: 'foreign-position',
     });
   });

@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Stream, StreamEngine } from '../../../src/entries/stream.ts';
-import { toArray } from '../../support/to-array.ts';
 import { dataIn, World } from './world.ts';
 
 describe('a stream that does not exist', () => {
@@ -9,11 +8,11 @@ describe('a stream that does not exist', () => {
     ['waiting for a group', (stream) => stream.group('g').untilCaughtUp({ timeoutMs: 50 }), 'timeout'],
     ['deleting a group', (stream) => stream.group('g').delete(), undefined],
     ['groups', (stream) => stream.groups(), []],
-    ['read', (stream) => toArray(stream.read()), []],
-    ['reading from the end', (stream) => toArray(stream.read({ from: 'end' })), []],
-    ['reading from a time', (stream) => toArray(stream.read({ from: new Date(0) })), []],
-    ['reading from a position', (stream) => toArray(stream.read({ from: 'old:0.3' })), 'foreign-position'],
-    ['readKey', (stream) => toArray(stream.readKey('k')), 'not-supported'],
+    ['read', (stream) => Array.fromAsync(stream.read()), []],
+    ['reading from the end', (stream) => Array.fromAsync(stream.read({ from: 'end' })), []],
+    ['reading from a time', (stream) => Array.fromAsync(stream.read({ from: new Date(0) })), []],
+    ['reading from a position', (stream) => Array.fromAsync(stream.read({ from: 'old:0.3' })), 'foreign-position'],
+    ['readKey', (stream) => Array.fromAsync(stream.readKey('k')), 'not-supported'],
     ['a refused append', (stream) => stream.append({ key: 'k', data: 1 }, { expected: 0 }), 'not-supported'],
     ['erase', (stream) => stream.erase('k'), 'not-supported'],
     ['trim', (stream) => stream.trim('end'), undefined],
@@ -73,7 +72,7 @@ describe('starting at a timestamp in a trimmed stream', () => {
     'without a stored trim time, reading from %i ms after a trim at %i ms reports %i error(s)',
     async (ms, before, count) => {
       const { world, stream, at } = await trimmedStream({ trimmedTime: async () => null }, before);
-      await toArray(stream.read({ from: at(ms) }));
+      await Array.fromAsync(stream.read({ from: at(ms) }));
       expect(world.reports).toHaveLength(count);
     },
   );
@@ -98,7 +97,7 @@ it.each([
     const stream = world.open({ caps: { ...world.engine.caps, fillsOffsets } }).stream('s', { versioned });
     await stream.append(['a', 'b', 'c'].map((key) => ({ key, data: 1 })));
     await world.engine.erase(await stream.status(), 0, key);
-    await toArray(stream.read());
+    await Array.fromAsync(stream.read());
     expect(world.reports).toHaveLength(count);
   },
 );

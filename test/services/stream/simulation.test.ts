@@ -8,7 +8,6 @@ import { storeGroups, Streams, type StreamEngine, type StreamRecord } from '../.
 import { createStore } from '../../../src/services/coordination/create-store.ts';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
 import { budget, seedsFor } from '../../support/budget.ts';
-import { toArray } from '../../support/to-array.ts';
 import { SimulatedProcess } from '../coordination/simulated-process.ts';
 import { drive } from '../jobs/drive.ts';
 import { unavailable, never, range } from '../jobs/world.ts';
@@ -168,7 +167,7 @@ it.each(seedsFor(1, 20))('consumers receive all records in order under random fa
   const simulation = new Simulation(seed);
   const { world, acknowledged, finished, followed, faults, sqlite } = simulation;
   await drive(world.clock, simulation.run(), 20);
-  const records = await world.end(toArray(world.open().stream('s').read()));
+  const records = await world.end(Array.fromAsync(world.open().stream('s').read()));
   const byPartition = (all: readonly StreamRecord[]) =>
     range(PARTITIONS).map((n) =>
       all.filter(({ partition }) => partition === n).map(({ id, offset }) => `${id}@${offset}`),

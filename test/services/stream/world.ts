@@ -5,7 +5,6 @@ import type { QuorateError } from '../../../src/entries/core.ts';
 import { Streams, type FailedRecord, type StreamEngine, type StreamsOptions } from '../../../src/entries/stream.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemoryStreamEngine } from '../../../src/services/stream/memory.ts';
-import { toArray } from '../../support/to-array.ts';
 import { drive } from '../jobs/drive.ts';
 
 /** Proxies `base` with the members in `changes` overridden. Later edits to `changes` take effect too. */
@@ -19,7 +18,7 @@ export function overlay<Base extends object>(base: Base, changes: Partial<Base>)
 }
 
 export const dataIn = async <Data>(records: AsyncIterable<{ data: Data }>): Promise<Data[]> =>
-  (await toArray(records)).map(({ data }) => data);
+  (await Array.fromAsync(records)).map(({ data }) => data);
 
 /** An in-memory stream engine on a virtual clock, shared by simulated processes. */
 export class World {

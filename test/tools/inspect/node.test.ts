@@ -119,7 +119,7 @@ it('does not redirect when served at the root without a framework', async () => 
 });
 
 it('shows the disk space available to this process for each journal', async () => {
-  const statfs = vi.spyOn(fs, 'statfs').mockResolvedValue({ bsize: 10, blocks: 9, bfree: 5, bavail: 3 } as never);
+  const statfs = vi.spyOn(fs, 'statfs').mockResolvedValue({ frsize: 10, blocks: 9, bfree: 5, bavail: 3 } as never);
   syncBuiltinESMExports();
   onTestFinished(() => {
     statfs.mockRestore();

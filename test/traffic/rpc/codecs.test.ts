@@ -17,7 +17,6 @@ import {
 import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { Negotiation } from '../../../src/traffic/rpc/negotiation.ts';
-import { toArray } from '../../support/to-array.ts';
 import { Scene } from './scene.ts';
 import { codecs, root } from './codecs-fixtures.ts';
 
@@ -73,7 +72,7 @@ describe('the codec of a call', () => {
   ])('can be %s, for unary calls and stream items', async (_, codec) => {
     const { time, client } = await scene({ codecs: [codec] }, { codecs: [codec] });
     expect(await time.settled(client.reserve({ name: 'a', count: 2 }))).toEqual({ left: 3 });
-    const items = await time.settled(toArray(client.pass([{ name: 'a' }, { name: 'b' }])));
+    const items = await time.settled(Array.fromAsync(client.pass([{ name: 'a' }, { name: 'b' }])));
     expect(items).toMatchObject([{ name: 'a' }, { name: 'b' }]);
     await time.settled(client.stop());
   });

@@ -16,7 +16,6 @@ import {
 } from '../../../src/entries/rpc.ts';
 import { httpClient, httpHandler, type HttpHandlerOptions } from '../../../src/entries/rpc/http.ts';
 import { budget } from '../../support/budget.ts';
-import { toArray } from '../../support/to-array.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
 const numbers = defineService('numbers', {
@@ -94,8 +93,8 @@ const MANY = budget(1000, 10_000);
 describe('streaming over HTTP', () => {
   it('a server stream delivers all items in order', async () => {
     const { client } = scene();
-    expect(await toArray(client.count(MANY))).toEqual([...upTo(MANY)]);
-    expect(await toArray(client.count(0))).toEqual([]);
+    expect(await Array.fromAsync(client.count(MANY))).toEqual([...upTo(MANY)]);
+    expect(await Array.fromAsync(client.count(0))).toEqual([]);
   });
 
   it('a server stream is one JSON line per item, followed by an end line', async () => {
@@ -131,7 +130,7 @@ describe('streaming over HTTP', () => {
     await time.settled(reader.next());
     await time.clock.run(1000);
     expect(made).toBeLessThan(5);
-    expect(await time.settled(toArray(reader))).toHaveLength(99);
+    expect(await time.settled(Array.fromAsync(reader))).toHaveLength(99);
   });
 
   it('a client stream waits for a slow handler', async () => {
@@ -180,7 +179,10 @@ describe('streaming over HTTP', () => {
       },
     });
     expect((await post('count', '1', 'application/json')).status).toBe(422);
-    expect(await time.rejection(toArray(client.count(1)))).toMatchObject({ code: 'sold-out', outcome: 'failed' });
+    expect(await time.rejection(Array.fromAsync(client.count(1)))).toMatchObject({
+      code: 'sold-out',
+      outcome: 'failed',
+    });
   });
 
   it('a stream yields its items, then throws the error with its code and details', async () => {
@@ -257,7 +259,7 @@ describe('streaming over HTTP', () => {
     const { time, post, client } = scene({ count });
     const response = await post('count', '1', 'application/json');
     expect(await time.settled(response.text())).toBe('\n\n{"result":1}\n{"end":1}\n');
-    expect(await time.settled(toArray(client.count(1)))).toEqual([1]);
+    expect(await time.settled(Array.fromAsync(client.count(1)))).toEqual([1]);
   });
 
   it.each([

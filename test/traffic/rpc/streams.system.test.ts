@@ -11,7 +11,6 @@ import {
   type CallContext,
   type Handlers,
 } from '../../../src/entries/rpc.ts';
-import { toArray } from '../../support/to-array.ts';
 import { Scene } from './scene.ts';
 
 const numbers = defineService('numbers', {
@@ -55,12 +54,12 @@ const never = (): Promise<never> => new Promise(() => {});
 describe('a stream', () => {
   it("delivers all of the server's items in order", async () => {
     const { time, client } = await scene();
-    expect(await time.settled(toArray(client.count(1000)))).toEqual([...upTo(1000)]);
+    expect(await time.settled(Array.fromAsync(client.count(1000)))).toEqual([...upTo(1000)]);
   });
 
   it('ends normally when it has no items', async () => {
     const { time, client } = await scene();
-    expect(await time.settled(toArray(client.count(0)))).toEqual([]);
+    expect(await time.settled(Array.fromAsync(client.count(0)))).toEqual([]);
     expect(await time.settled(client.sum([]))).toBe(0);
   });
 
@@ -96,7 +95,7 @@ describe('a stream', () => {
     const client = (await time.client(['server'])).service(numbers);
     // Large enough that each side must grant credit while its own items fill the transport.
     const items = Array.from({ length: 40 }, (_, i) => 'x'.repeat(60_000) + i);
-    expect(await time.settled(toArray(client.repeat(items)))).toEqual(items);
+    expect(await time.settled(Array.fromAsync(client.repeat(items)))).toEqual(items);
   });
 
   it('carries more than its window, and waits for a slow reader', async () => {
@@ -124,8 +123,8 @@ describe('a stream', () => {
     };
     await time.server('slow', implement(slow, { tick }));
     const client = (await time.client(['slow'], { transport: time.transport('b'), timeoutMs: 1000 })).service(slow);
-    expect(await time.settled(toArray(client.tick()))).toEqual([0, 1, 2]);
-    expect(await time.rejection(toArray(client.tick(undefined, { timeoutMs: 15_000 })))).toMatchObject({
+    expect(await time.settled(Array.fromAsync(client.tick()))).toEqual([0, 1, 2]);
+    expect(await time.rejection(Array.fromAsync(client.tick(undefined, { timeoutMs: 15_000 })))).toMatchObject({
       code: 'timeout',
     });
   });
@@ -198,7 +197,7 @@ describe('a stream', () => {
     const reader = client.blocks(100);
     await time.settled(reader.next());
     expect(metrics.status()['numbers/blocks']).toMatchObject({ running: 1, calls: 0 });
-    await time.settled(toArray(reader));
+    await time.settled(Array.fromAsync(reader));
     expect(metrics.status()['numbers/blocks']).toMatchObject({ running: 0, calls: 1 });
   });
 });

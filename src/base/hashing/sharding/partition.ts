@@ -147,7 +147,7 @@ export function compareKeys(a: string, b: string): number {
 
 /** Whether a key may divide ranges. A lone surrogate may not, since it is encoded like U+FFFD. */
 export function isSplitKey(key: unknown): key is string {
-  return typeof key === 'string' && key !== '' && key.length <= MAX_SPLIT_KEY_LENGTH && !/\p{Surrogate}/u.test(key);
+  return typeof key === 'string' && key !== '' && key.length <= MAX_SPLIT_KEY_LENGTH && key.isWellFormed();
 }
 
 /** Checks that a key can be a boundary between ranges, and returns it. @throws InvalidOptionError */

@@ -38,7 +38,7 @@ function looksRandom(keyHeader: Uint8Array): boolean {
 /** The id of the key that encrypted the data, or `plain`. */
 export function keyIdOf(data: Uint8Array): string {
   if (!isSealed(data)) return 'plain';
-  return Buffer.from(data.subarray(SEALED.length, SEALED.length + KEY_ID_BYTES)).toString('hex');
+  return data.subarray(SEALED.length, SEALED.length + KEY_ID_BYTES).toHex();
 }
 
 /** The error for data that fails to decrypt. */

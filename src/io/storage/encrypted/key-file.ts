@@ -24,7 +24,7 @@ export async function readKeyFile(path: string): Promise<Uint8Array[]> {
 }
 
 function parseKey(text: string): Uint8Array | null {
-  if (/^[\da-f]{64}$/i.test(text)) return Uint8Array.from(Buffer.from(text, 'hex'));
+  if (/^[\da-f]{64}$/i.test(text)) return Uint8Array.fromHex(text);
   const key = /^[\w+/-]{43}=?$/.test(text) ? Buffer.from(text, 'base64') : null; // also accepts base64url
   return key?.length === KEY_BYTES ? Uint8Array.from(key) : null;
 }

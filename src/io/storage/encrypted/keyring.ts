@@ -104,7 +104,7 @@ export class Keyring {
   }
 
   #missingKeyError(head: Uint8Array): QuorateError {
-    const id = Buffer.from(head.subarray(0, KEY_ID_BYTES)).toString('hex');
+    const id = head.subarray(0, KEY_ID_BYTES).toHex();
     const availableIds = [...this.#keys.values()].map(keyId).join(', ');
     const message = `The journal needs the key ${id}, but was given only ${availableIds}: add the missing key after the newest key, and keep it while keysInUse() lists it`;
     return new QuorateError('journal-key', message);

@@ -3,10 +3,10 @@
  * the logs in a journal).
  */
 import { dirname, join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import type { CheckpointPiece, ReplayItem } from '../../../base/core/journal.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { soon } from '../../../base/waiting/index.ts';
-import { crc32 } from './crc32.ts';
 import { corruption } from './errors.ts';
 import type { FileLayer, OpenFile } from './file-layer.ts';
 import { checkFormat } from './format.ts';
@@ -215,7 +215,7 @@ export async function openCheckpoint(fileLayer: FileLayer, path: string): Promis
 }
 
 function encodeFooter(footer: CheckpointFooter, format: number): Buffer {
-  const carry = footer.carry.map((data) => Buffer.from(data).toString('base64'));
+  const carry = footer.carry.map((data) => data.toBase64());
   const json = Buffer.from(JSON.stringify({ ...(format > 1 && { format }), ...footer, carry }));
   const trailer = Buffer.alloc(TRAILER_BYTES);
   trailer.writeUInt32LE(json.length, 0);

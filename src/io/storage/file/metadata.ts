@@ -1,8 +1,8 @@
 /** Reads and writes `journal.json`, the metadata file of a file journal. */
+import { crc32 } from 'node:zlib';
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { systemSeed } from '../../../base/core/system.ts';
 import { readText } from '../../../base/core/text.ts';
-import { crc32 } from './crc32.ts';
 import { corruption, JournalError } from './errors.ts';
 import type { FileLayer } from './file-layer.ts';
 import { checkFormat, FORMAT, isKnownFormat } from './format.ts';

@@ -1,7 +1,6 @@
 /** The real file system, behind the `FileLayer` interface that the file journal uses. */
 import { constants, fstatSync, readlinkSync, write } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, statfs, type FileHandle } from 'node:fs/promises';
-import { blockSizeOf } from './block-size.ts';
 import type { FileLayer, OpenFile, OpenMode } from './file-layer.ts';
 import { lockDirectory } from './lock.ts';
 import { adaptToWindows, lockByHandle } from './windows.ts';
@@ -53,7 +52,7 @@ const systemLayer: FileLayer = {
   },
   async freeBytes(directory) {
     const stats = await statfs(directory).catch(() => null);
-    return stats?.blocks ? stats.bavail * blockSizeOf(stats) : Infinity;
+    return stats?.blocks ? stats.bavail * stats.frsize : Infinity;
   },
   lock: (directory) => (IS_WINDOWS ? lockByHandle(directory) : lockDirectory(directory)),
 };

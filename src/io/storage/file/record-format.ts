@@ -1,6 +1,6 @@
 /** Encodes and decodes the records in the segment files of a file journal. */
+import { crc32 } from 'node:zlib';
 import type { JournalRecord } from '../../../base/core/journal.ts';
-import { crc32 } from './crc32.ts';
 import { protectionOfRecord } from './protection.ts';
 
 /**

@@ -1,6 +1,6 @@
 /** Segment files, which hold the records of a file journal. A frame is one encoded record. */
 import { join } from 'node:path';
-import { crc32 } from './crc32.ts';
+import { crc32 } from 'node:zlib';
 import type { OpenFile } from './file-layer.ts';
 import { checkFormat } from './format.ts';
 import { SharedFile } from './shared-file.ts';

@@ -73,5 +73,5 @@ export class IdentityProbes {
 }
 
 function keyOf(nonce: Uint8Array): string {
-  return Buffer.from(nonce).toString('hex');
+  return nonce.toHex();
 }

@@ -1,5 +1,5 @@
 import { describeValue, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkKey, wellFormed, type Key } from '../../../base/core/key.ts';
+import { checkKey, type Key } from '../../../base/core/key.ts';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 
 /**
@@ -66,8 +66,8 @@ export function checkStateKey<K extends StateKey>(key: K): K {
  * unchanged, and matches no entry.
  */
 export function normalizeKey<K>(key: K): K {
-  if (typeof key === 'string') return wellFormed(key) as K;
-  const isIllFormed = isTuple(key) && key.some((part) => typeof part === 'string' && part !== wellFormed(part));
+  if (typeof key === 'string') return key.toWellFormed() as K;
+  const isIllFormed = isTuple(key) && key.some((part) => typeof part === 'string' && !part.isWellFormed());
   return isIllFormed ? (key.map(normalizeKey) as K) : key;
 }
 

@@ -1,5 +1,4 @@
 import { statfsSync } from 'node:fs';
-import { blockSizeOf } from '../../../io/storage/file/block-size.ts';
 import { seeRecoveryGuide } from '../../log/log-errors.ts';
 import { internalsOf, type DiskUsage } from '../../log/node-internals.ts';
 import { capacityOf, NEARLY_FULL } from '../capacity.ts';
@@ -30,8 +29,8 @@ function measureDiskUsage(directory: string): DiskUsage | null {
   try {
     const stats = statfsSync(directory);
     const { blocks, bfree, bavail } = stats;
-    const used = (blocks - bfree) * blockSizeOf(stats);
-    return blocks > 0 ? { used, limit: used + bavail * blockSizeOf(stats) } : null;
+    const used = (blocks - bfree) * stats.frsize;
+    return blocks > 0 ? { used, limit: used + bavail * stats.frsize } : null;
   } catch {
     return null; // some file systems report no usage, and the journal reports a broken disk itself
   }

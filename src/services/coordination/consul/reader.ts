@@ -1,4 +1,3 @@
-import { fromBase64 } from '../../../base/core/binary-text.ts';
 import { unavailableError } from '../../../io/client/errors.ts';
 import { StoredEntry, type Entry } from '../entry.ts';
 import type { Listing } from '../store.ts';
@@ -105,7 +104,7 @@ export class ConsulReader {
   }
 
   #toEntry({ Key, Value, ModifyIndex }: ConsulPair): Entry {
-    return new StoredEntry(this.#keys.decode(Key), fromBase64(Value ?? ''), BigInt(ModifyIndex));
+    return new StoredEntry(this.#keys.decode(Key), Uint8Array.fromBase64(Value ?? ''), BigInt(ModifyIndex));
   }
 }
 

@@ -1,4 +1,4 @@
-import { fromBase64, toBase64 } from '../../../base/core/binary-text.ts';
+import { toBase64 } from '../../../base/core/binary-text.ts';
 import { encoder } from '../../../base/core/utf8.ts';
 import { decoder, StoredEntry } from '../entry.ts';
 import type { KeyValue } from './responses.ts';
@@ -31,11 +31,11 @@ export class EtcdKeyCodec {
   }
 
   entry({ key, value = '', mod_revision }: KeyValue): StoredEntry {
-    return new StoredEntry(this.decode(key), fromBase64(value), BigInt(mod_revision));
+    return new StoredEntry(this.decode(key), Uint8Array.fromBase64(value), BigInt(mod_revision));
   }
 
   decode(key: string): string {
-    return decoder.decode(fromBase64(key)).slice(this.#namespace.length);
+    return decoder.decode(Uint8Array.fromBase64(key)).slice(this.#namespace.length);
   }
 
   startingWith(prefix: string): KeyRange {

@@ -241,7 +241,7 @@ export class NatsEngine implements StoreEngine {
       this.#entries.state(signal),
       this.#entries.sessions.findEnded(signal, watched),
     ]);
-    for (const { sessions, wake } of waiters) if ([...ended].some((id) => sessions.has(id))) wake();
+    for (const { sessions, wake } of waiters) if (!sessions.isDisjointFrom(ended)) wake();
     return BigInt(last);
   }
 

@@ -17,7 +17,7 @@ export function encodePart(part: string): string {
   if (part === '') return '='; // subject tokens cannot be empty
   const bytes = Array.from(encoder.encode(part), (byte) => {
     const character = String.fromCharCode(byte);
-    return UNESCAPED_CHARACTER.test(character) ? character : `=${byte.toString(16).padStart(2, '0')}`;
+    return UNESCAPED_CHARACTER.test(character) ? character : `=${Uint8Array.of(byte).toHex()}`;
   });
   return bytes.join('');
 }

@@ -1,4 +1,3 @@
-import { fromBase64 } from '../../../base/core/binary-text.ts';
 import { compareKeys } from '../../../base/hashing/sharding/partition.ts';
 import type { SqlDialect } from '../../../io/sql/database.ts';
 import { createTableSql, exactTextTypes } from '../../../io/sql/schema.ts';
@@ -55,7 +54,7 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
     const head = rows.find((row) => row['path'] === null)!;
     const listings = queries.map(() => ({ entries: [] as StoredEntry[], revision: toRevision(head['revision']) }));
     for (const { listing, path, base64, revision } of rows.filter((row) => row !== head)) {
-      const entry = new StoredEntry(textOf(path), fromBase64(textOf(base64)), toRevision(revision));
+      const entry = new StoredEntry(textOf(path), Uint8Array.fromBase64(textOf(base64)), toRevision(revision));
       listings[Number(listing)]!.entries.push(entry);
     }
     for (const { entries } of listings) entries.sort((a, b) => compareKeys(a.key, b.key));

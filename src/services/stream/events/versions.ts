@@ -107,5 +107,5 @@ export class ProjectionVersions {
 
 /** The versions that were ready once and are not dropped, the highest first. */
 export function usableVersionsOf({ wasReady, dropped }: VersionStatuses): readonly number[] {
-  return [...wasReady].filter((version) => !dropped.has(version)).sort((a, b) => b - a);
+  return [...wasReady.difference(dropped)].sort((a, b) => b - a);
 }

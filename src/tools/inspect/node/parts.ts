@@ -1,7 +1,6 @@
 /** The two built-in sections ("parts") of the status page on Node.js: the process and its disks. */
 import { statfs } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
-import { blockSizeOf } from '../../../io/storage/file/block-size.ts';
 import { memberOf, type Parts, type PartsOrEngines } from '../parts.ts';
 import type { Part } from '../part.ts';
 
@@ -45,5 +44,5 @@ function directoryOf(part: unknown): string[] {
 
 async function readDiskUsage(directory: string): Promise<object> {
   const stats = await statfs(directory);
-  return { directory, bytes: stats.blocks * blockSizeOf(stats), freeBytes: stats.bavail * blockSizeOf(stats) };
+  return { directory, bytes: stats.blocks * stats.frsize, freeBytes: stats.bavail * stats.frsize };
 }

@@ -189,8 +189,7 @@ async function listStuckIds(store: TransactionStore): Promise<string[]> {
 
 /** Whether `word` occurs in `text` between separators, so that `order-1` is not found in `order-12`. */
 function containsWord(text: string, word: string): boolean {
-  const escaped = word.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-  return new RegExp(`(?<![\\p{L}\\p{N}])${escaped}(?![\\p{L}\\p{N}])`, 'u').test(text);
+  return new RegExp(`(?<![\\p{L}\\p{N}])${RegExp.escape(word)}(?![\\p{L}\\p{N}])`, 'u').test(text);
 }
 
 /** Converts a transaction to a row for the page. Omits its input, output and steps, which may be private. */

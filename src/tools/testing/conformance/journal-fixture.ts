@@ -112,13 +112,12 @@ export async function* failingChunks(error: Error, ...chunks: readonly string[])
 
 /** Returns a stream of chunks that does not end until `open` is called, to keep a checkpoint in progress. */
 export function gatedChunks(...chunks: readonly string[]): { chunks: AsyncIterable<Uint8Array>; open: () => void } {
-  let open = (): void => undefined;
-  const opened = new Promise<void>((resolve) => (open = resolve));
+  const { promise: opened, resolve: open } = Promise.withResolvers<void>();
   async function* generate(): AsyncIterable<Uint8Array> {
     yield* chunksOf(...chunks);
     await opened;
   }
-  return { chunks: generate(), open: () => open() };
+  return { chunks: generate(), open };
 }
 
 /** Replays a journal, and formats each item as a short string. */

@@ -34,13 +34,9 @@ export function isSame(a: unknown, b: unknown): boolean {
 
 function canonicalObject(value: object): string {
   if (Array.isArray(value)) return `[${value.map(canonicalText).join(',')}]`;
-  if (isBytes(value)) return `bytes(${Array.from(value, hex).join('')})`;
+  if (isBytes(value)) return `bytes(${value.toHex()})`;
   if (!isPlain(value)) throw new MalformedError('a class instance is not plain data');
   const fields = Object.entries(value).filter(([, content]) => content !== undefined);
   fields.sort(([a], [b]) => (a < b ? -1 : 1));
   return `{${fields.map(([name, content]) => `${JSON.stringify(name)}:${canonicalText(content)}`).join(',')}}`;
-}
-
-function hex(byte: number): string {
-  return byte.toString(16).padStart(2, '0');
 }

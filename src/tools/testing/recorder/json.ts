@@ -1,5 +1,4 @@
 /** Encodes recorded messages, which may contain byte arrays, as JSON. */
-import { toBase64 } from '../../../base/core/binary-text.ts';
 import { isBytes } from '../../../base/core/bytes.ts';
 import { MalformedError } from '../../../base/core/errors.ts';
 
@@ -15,7 +14,7 @@ const ESCAPED = '$object';
  */
 export function toJson(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  if (isBytes(value)) return { [BYTES]: toBase64(value) };
+  if (isBytes(value)) return { [BYTES]: value.toBase64() };
   if (Array.isArray(value)) return value.map(toJson);
   const plain = Object.fromEntries(Object.entries(value).map(([key, part]) => [key, toJson(part)]));
   return BYTES in plain || ESCAPED in plain ? { [ESCAPED]: plain } : plain;
@@ -49,7 +48,7 @@ function fieldsFromJson(fields: object, depth: number): unknown {
 
 function decodeBase64(text: string): Uint8Array {
   try {
-    return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+    return Uint8Array.fromBase64(text);
   } catch (cause) {
     throw new MalformedError(`${BYTES} is not valid base64: ${text.slice(0, 40)}`, { cause });
   }

@@ -4,7 +4,6 @@ import { Disk } from '../../../../src/services/stream/embedded/disk.ts';
 import { encryptedBody, Frame, viewOf } from '../../../../src/services/stream/embedded/frames.ts';
 import { createDecrypt } from '../../../../src/services/stream/embedded/read.ts';
 import { StreamsState } from '../../../../src/services/stream/embedded/state.ts';
-import { toArray } from '../../../support/to-array.ts';
 import { bareMember } from './bare-member.ts';
 import { readAll, record } from './world.ts';
 
@@ -13,7 +12,7 @@ async function open(versioned = false) {
   const { service, machine, files, engine, info } = member;
   const rekey = (madeFor: string) => service.answer({ $stream: 'rekey', madeFor }, undefined);
   const file = async (partition = 0) => {
-    await toArray(machine.snapshot()); // flushes all records to the files
+    await Array.fromAsync(machine.snapshot()); // flushes all records to the files
     return Buffer.from(await files.read(`1-${partition}-0.records`, 0, Infinity));
   };
   const frames = async (partition = 0) => {
@@ -45,7 +44,7 @@ it('a stream member encrypts with the newest key, and reads older records after 
   const { append, rekey, machine, frames, data } = await open();
   await append(0, 'k', '0');
   for (const n of '112') await rekey(`a ${n}`).then(() => append(0, 'k', n));
-  await machine.restore(Readable.from(await toArray(machine.snapshot())));
+  await machine.restore(Readable.from(await Array.fromAsync(machine.snapshot())));
   await append(0, 'k', '3');
   expect(await data()).toEqual([...'01123']);
   const keyIds = (await frames()).slice(1).map((frame) => hex(frame, 6));
@@ -76,7 +75,7 @@ it.each(['changed', 'of another offset', 'of another partition', 'plain', 'erase
     await append(2, 'k', '1'.repeat(46)); // same length as the encrypted records
     await rekey('a 1');
     for (const partition of [0, 0, 1]) await append(partition);
-    await machine.restore(Readable.from(await toArray(machine.snapshot())));
+    await machine.restore(Readable.from(await Array.fromAsync(machine.snapshot())));
     const [first, second] = await frames();
     const body = {
       changed: encryptedBody(first!.ciphertext!.map((byte, at) => (at === 30 ? ~byte : byte))),
@@ -123,7 +122,7 @@ it.each([5, 70, 100])(
 
 it('the leader adds one data key and switches to format 2 when it has a new journal key', async () => {
   const { append, missingKeyLabel: keyWanted, node, machine, data } = await open();
-  const snapshotFormat = async () => (await toArray(machine.snapshot()))[2]![1];
+  const snapshotFormat = async () => (await Array.fromAsync(machine.snapshot()))[2]![1];
   await append(0, 'k', '0');
   expect(await snapshotFormat()).toBe(1);
   keyWanted.mockReturnValue('a 1');

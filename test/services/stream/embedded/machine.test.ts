@@ -4,7 +4,6 @@ import { Disk } from '../../../../src/services/stream/embedded/disk.ts';
 import { StreamsMachine } from '../../../../src/services/stream/embedded/machine.ts';
 import { encodeStored } from '../../../../src/services/stream/embedded/protocol.ts';
 import { MAX_STREAMS } from '../../../../src/services/stream/engine.ts';
-import { toArray } from '../../../support/to-array.ts';
 import { bareMember, LAYOUT } from './bare-member.ts';
 
 const FILE = '1-0-0.records';
@@ -123,7 +122,7 @@ it('a stream member rejects a new stream at `MAX_STREAMS`, but still updates exi
 it('a stream member lowers the synced index when it restores an older snapshot', async () => {
   const { machine, files, append } = await bareMember();
   await append(0);
-  const chunks = await toArray(machine.snapshot());
+  const chunks = await Array.fromAsync(machine.snapshot());
   await new Disk(files).sync(9);
   await machine.restore(Readable.from(chunks));
   expect(await new Disk(files).readSyncedIndex()).toBe(2);
@@ -132,11 +131,11 @@ it('a stream member lowers the synced index when it restores an older snapshot',
 it('a stream member keeps a file dropped during a snapshot until the next snapshot is stored', async () => {
   const { machine, engine, info, files, append } = await bareMember();
   await append(0);
-  await toArray(machine.snapshot());
+  await Array.fromAsync(machine.snapshot());
   await engine.delete(info);
   await machine.snapshotStored();
   expect((await files.list()).has(FILE)).toBe(true);
-  await toArray(machine.snapshot());
+  await Array.fromAsync(machine.snapshot());
   await machine.snapshotStored();
   expect((await files.list()).has(FILE)).toBe(false);
 });
@@ -145,7 +144,7 @@ it('installing a snapshot applies missed erasures, even if no records are missin
   const [ahead, behind] = [await bareMember({ versioned: true }), await bareMember({ versioned: true })];
   const text = async () => new TextDecoder().decode(await behind.files.read(FILE, 0, Infinity));
   for (const { append } of [ahead, behind]) await append(0, 'k', '"secret"');
-  await toArray(behind.machine.snapshot());
+  await Array.fromAsync(behind.machine.snapshot());
   expect(await text()).toContain('secret');
   await ahead.engine.erase(ahead.info, 0, 'k');
   behind.machine.start();
@@ -156,7 +155,7 @@ it('installing a snapshot applies missed erasures, even if no records are missin
 it('a stream member refetches an unsynced file at startup, even if its size is correct', async () => {
   const [other, { machine, files, sources, append }] = [await bareMember(), await bareMember()];
   await Promise.all([other.append(0), append(0)]);
-  const chunks = await toArray(machine.snapshot());
+  const chunks = await Array.fromAsync(machine.snapshot());
   const bytes = (await files.read(FILE, 0, Infinity)).slice();
   await files.write(FILE, 0, new Uint8Array(bytes.length));
   await new Disk(files).sync(0);

@@ -3,7 +3,6 @@ import { manifestsIn } from '../../../../src/io/driver/record-files.ts';
 import type { SegmentFiles } from '../../../../src/services/stream/embedded/files.ts';
 import { REPAIR_INTERVAL_MS } from '../../../../src/services/stream/embedded/repairs.ts';
 import type { StreamDefinition } from '../../../../src/services/stream/engine.ts';
-import { toArray } from '../../../support/to-array.ts';
 import { unavailable } from '../../jobs/world.ts';
 import { bareMember } from './bare-member.ts';
 import { ids, openClusterStream } from './files-fixtures.ts';
@@ -21,7 +20,7 @@ async function memberWithRecords(definition: Partial<StreamDefinition> = {}) {
   const member = await bareMember(definition);
   const { machine, files, sources, stamp, engine, info } = member;
   for (; stamp.time < 90; stamp.time += 10) await member.append(0, 'k', `"${'secret'.repeat(5)}"`);
-  await toArray(machine.snapshot());
+  await Array.fromAsync(machine.snapshot());
   machine.start();
   const good = await files.read(FILE, 0, Infinity);
   const size = good.length / 9;

@@ -1,6 +1,5 @@
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { Aggregate, type StreamEngine } from '../../../../src/entries/stream.ts';
-import { toArray } from '../../../support/to-array.ts';
 import { catchWarnings } from '../../../support/warnings.ts';
 import { unavailable, never, range } from '../../jobs/world.ts';
 import { dataIn, World } from '../world.ts';
@@ -35,7 +34,7 @@ describe('an aggregate', () => {
     expect(rest).toMatchObject({ state: { balance: 3 }, version: 2 });
     expect(rest.position).toMatch(/^[\w:.-]{1,90}$/);
     expect(await world.end(bankOf(other).load('a'))).toEqual(rest);
-    const records = await world.end(toArray(accountsIn(other).readKey('a')));
+    const records = await world.end(Array.fromAsync(accountsIn(other).readKey('a')));
     expect(records.map(({ headers }) => headers)).toEqual([{ user: 'ann' }, { user: 'ann' }]);
   });
 

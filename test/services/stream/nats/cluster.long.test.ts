@@ -9,7 +9,6 @@ import { streamEngineCases } from '../../../../src/entries/testing.ts';
 import { numberedIds } from '../../../../src/tools/testing/conformance/stream/fixture.ts';
 import { isInstalled } from '../../../support/servers/installed.ts';
 import { startNatsCluster } from '../../../support/servers/nats.ts';
-import { toArray } from '../../../support/to-array.ts';
 import { until } from '../../../support/until.ts';
 import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
 import { overlay } from '../world.ts';
@@ -48,7 +47,7 @@ describe.runIf(isInstalled('nats'))('streams on a NATS cluster', () => {
       await Promise.allSettled([one.append({ key, data: 2 }), two.erase(key)]);
       await expect(one.append({ key, data: 3 })).rejects.toMatchObject({ code: 'erased' });
     }
-    expect((await toArray(two.read())).map(({ id }) => id)).toEqual(['a', 'b']);
+    expect((await Array.fromAsync(two.read())).map(({ id }) => id)).toEqual(['a', 'b']);
   });
 
   it('the group store accepts only one of several writes racing for a revision', async () => {
@@ -92,7 +91,7 @@ describe.runIf(isInstalled('nats'))('streams on a NATS cluster', () => {
       };
       await Promise.all([follow(), ...[...'abcd'].map(write)]);
       for (const key of 'abcd') expect(seen.filter((data) => data.startsWith(key))).toEqual(numberedIds(60, key));
-      expect((await toArray(streams[1]!.read())).map(({ data }) => data)).toEqual(seen);
+      expect((await Array.fromAsync(streams[1]!.read())).map(({ data }) => data)).toEqual(seen);
     };
     await Promise.all([once(victim, 'exit'), work(plain, false), work(versioned, true)]);
   });

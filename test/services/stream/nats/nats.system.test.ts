@@ -9,7 +9,6 @@ import { countStreams } from '../../../../src/services/stream/operate.ts';
 import { dataOfSize, idsOf, numberedIds } from '../../../../src/tools/testing/conformance/stream/fixture.ts';
 import { isInstalled } from '../../../support/servers/installed.ts';
 import { startNats, startNatsWith, type NatsServer } from '../../../support/servers/nats.ts';
-import { toArray } from '../../../support/to-array.ts';
 import { connectRawClient, createFixture, nameOf, open, urlOf } from './setup.ts';
 
 const hasNats = isInstalled('nats');
@@ -89,7 +88,7 @@ describe.runIf(hasNats)('NATS messages', () => {
         message: expect.stringContaining('max_payload') as string,
       };
       expect(results).toMatchObject([{ status: 'fulfilled' }, { reason }, { status: 'fulfilled' }]);
-      expect(await toArray(stream.read())).toHaveLength(2);
+      expect(await Array.fromAsync(stream.read())).toHaveLength(2);
     }
   });
 });
@@ -186,7 +185,7 @@ describe.runIf(hasNats)('reading from NATS', () => {
     const streams = await open({ servers: urlOf(own), username: 'u', password: 'p' });
     const stream = streams.stream('few');
     await stream.append(numberedIds(100).map((data) => ({ data })));
-    expect((await toArray(stream.read())).map(({ data }) => data)).toEqual(numberedIds(100));
+    expect((await Array.fromAsync(stream.read())).map(({ data }) => data)).toEqual(numberedIds(100));
     await stream.trim('end');
     await stream.delete();
   });
@@ -281,8 +280,8 @@ describe.runIf(hasNats)('the underlying JetStream streams', () => {
     await own.replace();
     await expect(stream.append({ data: 2 })).rejects.toMatchObject({ code: 'stream-deleted' });
     await stream.append([{ data: 3 }, { data: 4 }]);
-    await expect(toArray(stream.read({ from: position }))).rejects.toMatchObject({ code: 'foreign-position' });
-    expect((await toArray(stream.read())).map(({ data }) => data)).toEqual([3, 4]);
+    await expect(Array.fromAsync(stream.read({ from: position }))).rejects.toMatchObject({ code: 'foreign-position' });
+    expect((await Array.fromAsync(stream.read())).map(({ data }) => data)).toEqual([3, 4]);
   });
 });
 

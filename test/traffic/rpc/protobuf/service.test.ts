@@ -14,7 +14,6 @@ import {
   type ServiceDefinition,
 } from '../../../../src/entries/rpc.ts';
 import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.ts';
-import { toArray } from '../../../support/to-array.ts';
 import { Scene } from '../scene.ts';
 import { root, shop, stock } from './shop.ts';
 import { catchWarnings } from '../../../support/warnings.ts';
@@ -114,10 +113,10 @@ describe.each([
   it('carries bigints and bytes in all four kinds of call', async () => {
     const { client, settled } = await connect(shop, stock);
     expect(await settled(client.reserve(item))).toEqual({ ...item, count: BIG + 1n });
-    expect(await settled(toArray(client.watch(item)))).toEqual([item, item]);
+    expect(await settled(Array.fromAsync(client.watch(item)))).toEqual([item, item]);
     expect(await settled(client.load([item, { count: 2n }]))).toMatchObject({ count: BIG + 2n });
     const defaults = { itemName: '', count: 0n, tag: new Uint8Array(0) };
-    expect(await settled(toArray(client.pass([item, {}])))).toEqual([item, defaults]);
+    expect(await settled(Array.fromAsync(client.pass([item, {}])))).toEqual([item, defaults]);
   });
 
   it('needs no value for google.protobuf.Empty', async () => {
@@ -145,7 +144,10 @@ describe.each([
   it('fails instead of rounding an unsafe int64 in a stream item when the client uses numbers', async () => {
     const methods = { watch: stock.methods.watch };
     const { client, settled } = await connect(shop, protobufService(root, 'Stock', { methods }));
-    await expect(settled(toArray(client.watch(item)))).rejects.toMatchObject({ code: 'malformed', outcome: 'unknown' });
+    await expect(settled(Array.fromAsync(client.watch(item)))).rejects.toMatchObject({
+      code: 'malformed',
+      outcome: 'unknown',
+    });
   });
 });
 

@@ -1,5 +1,4 @@
 /** The server side of the Connect protocol (connectrpc.com), which carries gRPC-style calls over ordinary HTTP. */
-import { fromBase64 } from '../../../../base/core/binary-text.ts';
 import { MalformedError, type QuorateError } from '../../../../base/core/errors.ts';
 import { encoder } from '../../../../base/core/utf8.ts';
 import { RequestError } from '../../../../io/requests/request.ts';
@@ -166,7 +165,7 @@ function messageIn(query: URLSearchParams): Uint8Array {
     return encoder.encode(text);
   }
   try {
-    return fromBase64(text.replaceAll('-', '+').replaceAll('_', '/'));
+    return Uint8Array.fromBase64(text.replaceAll('-', '+').replaceAll('_', '/'));
   } catch (cause) {
     throw new MalformedError('the parameter message is not base64', { cause });
   }

@@ -2,7 +2,6 @@
  * Parses ProtoJSON, the standard JSON form of Protobuf messages, including the special forms of well-known types such
  * as `Timestamp`.
  */
-import { fromBase64 } from '../../../../base/core/binary-text.ts';
 import { warnOnce } from '../../../../base/core/report.ts';
 import { tryOrUndefined } from '../../../../base/core/callback-results.ts';
 import { layoutOf, type Layout } from '../layout.ts';
@@ -80,7 +79,7 @@ export function scalarFromJson({ type, resolvedType }: Field, json: unknown): un
 /** Decodes standard or URL-safe base64, with or without padding. */
 function bytesOf(json: unknown): Uint8Array | undefined {
   if (typeof json !== 'string' || !/^[\w+/-]*={0,2}$/.test(json)) return undefined;
-  return tryOrUndefined(() => fromBase64(json.replaceAll('-', '+').replaceAll('_', '/')));
+  return tryOrUndefined(() => Uint8Array.fromBase64(json.replaceAll('-', '+').replaceAll('_', '/')));
 }
 
 function floatOf(type: 'float' | 'double', json: unknown): number | undefined {
