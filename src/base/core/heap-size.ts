@@ -3,8 +3,7 @@
 const MIB = 1_048_576;
 
 /**
- * The heap limit includes the young generation, which holds no long-lived data: 48 MiB in Node.js 20, and up to 192 MiB
- * in later versions.
+ * The heap limit includes the young generation, which holds no long-lived data: up to 192 MiB.
  */
 const YOUNG_MIB = 192;
 

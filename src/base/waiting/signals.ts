@@ -64,7 +64,7 @@ function dispatchAbort(this: AbortSignal): void {
 
 /**
  * Aborts a controller as soon as any of the signals aborts, until the returned function is called. `AbortSignal.any`
- * leaks memory on long-lived signals.
+ * cannot be unlinked, so a listener on its result lives as long as the sources.
  */
 export function linkAbort(controller: AbortController, signals: readonly (AbortSignal | undefined)[]): Cancel {
   const sources = signals.filter((signal) => signal !== undefined);

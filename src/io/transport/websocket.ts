@@ -10,7 +10,7 @@ export interface WebSocketTransportOptions extends StreamTransportOptions {
   /**
    * The `WebSocket` class to connect with, instead of the platform's.
    *
-   * @defaultValue `globalThis.WebSocket`, available in browsers, Deno, Bun, and Node.js 22 or later
+   * @defaultValue `globalThis.WebSocket`
    */
   readonly WebSocket?: WebSocketConstructor;
 }
@@ -35,12 +35,8 @@ export async function openWebSocketTransport(
     'an object with cluster',
   );
   const checked = checkStreamOptions({ ...options, id }, checkUrl, PING_INTERVAL_MS);
-  const WebSocket = options.WebSocket ?? (globalThis as Pick<WebSocketTransportOptions, 'WebSocket'>).WebSocket;
-  if (typeof WebSocket !== 'function') {
-    const remedy =
-      'a WebSocket class, since this platform has no built-in one; on Node.js import from quorate/transport/websocket/node instead';
-    throw new InvalidOptionError('WebSocket', options.WebSocket, remedy);
-  }
+  const WebSocket = options.WebSocket ?? globalThis.WebSocket;
+  if (typeof WebSocket !== 'function') throw new InvalidOptionError('WebSocket', WebSocket, 'a WebSocket class');
   return new DialingNode(checked, {
     address: null,
     checkAddress: checkUrl,

@@ -62,7 +62,6 @@ class Partition {
       const keyRecords = info.versioned ? (this.keys.get(record.key!) ?? []) : undefined;
       const { id, key, data, headers } = record;
       const version = keyRecords === undefined ? null : keyRecords.length + 1;
-      // With a spread, Node.js 20 reads the fields of each record several times more slowly.
       const stored = { id, key, data, headers, offset: this.end++, time, version };
       if (keyRecords !== undefined) this.keys.set(record.key!, (keyRecords.push(stored), keyRecords));
       this.records.push(stored);

@@ -61,11 +61,14 @@ it('a dial that times out during its lookup says so', async () => {
     .toMatchObject({ message: 'no answer to the DNS lookup within 20 ms', remedy: expect.stringContaining('DNS') });
 });
 
-it("a dial gives each of a host's addresses a quarter of its timeout", async () => {
+it.each([
+  ['a quarter of its timeout', 12_000, 3000],
+  ['at least the default time of Node.js', 1000, net.getDefaultAutoSelectFamilyAttemptTimeout()],
+])("a dial gives each of a host's addresses %s", async (_, timeoutMs, attemptMs) => {
   const connect = vi.spyOn(net.Socket.prototype, 'connect').mockReturnThis();
   const connector = new TcpConnector(checkTcpOptions({ id: 'b', cluster: 'test', listen: null }));
-  connector.dial('a.test:1', 'a', 12_000).destroy();
-  expect(connect.mock.lastCall!.flat()[0]).toMatchObject({ autoSelectFamilyAttemptTimeout: 3000 });
+  connector.dial('a.test:1', 'a', timeoutMs).destroy();
+  expect(connect.mock.lastCall!.flat()[0]).toMatchObject({ autoSelectFamilyAttemptTimeout: attemptMs });
   await connector.close();
 });
 

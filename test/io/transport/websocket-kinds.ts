@@ -50,10 +50,8 @@ async function wrapRawWebSocket(socket: WebSocket): Promise<RawConnection> {
   };
 }
 
-/** The browser-style WebSocket implementations to test. Node.js has a built-in one since version 22. */
+/** The browser-style WebSocket implementations to test. */
 export const platformWebSockets: readonly [string, WebSocketConstructor][] = [
   ['of the package ws, used as that of a browser', WebSocket],
-  ...('WebSocket' in globalThis
-    ? [['of this platform', globalThis.WebSocket] satisfies [string, WebSocketConstructor]]
-    : []),
+  ['of this platform', globalThis.WebSocket],
 ];

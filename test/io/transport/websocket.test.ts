@@ -26,11 +26,6 @@ function portOf(server: Server): number {
   return (server.address() as AddressInfo).port;
 }
 
-it('the test matrix includes the built-in WebSocket on Node.js 22 and later', () => {
-  const version = Number(process.versions.node.split('.')[0]);
-  expect(platformWebSockets).toHaveLength(version >= 22 ? 2 : 1);
-});
-
 describe('portable WebSocket client', () => {
   afterEach(bench.reset);
 

@@ -15,7 +15,7 @@ const ALTERNATIVE_NAME = /(\w+(?: \w+)*):("(?:[^"\\]|\\.)*"|[^",]*)(?:, |$)/gy;
  * name. Returns no names if they cannot be parsed.
  */
 export function namesIn(certificate: X509Certificate): CertificateNames {
-  // Node.js 26 throws for a name that it cannot format.
+  // Node.js throws for a name that it cannot format.
   return tryOrUndefined(() => readNames(certificate)) ?? { ids: [], hosts: [] };
 }
 

@@ -30,9 +30,9 @@ export class DialSteps {
 }
 
 /**
- * How long Node.js tries each address of a host: a quarter of the timeout, since its default of 250 ms is too short for
- * distant peers.
+ * How long Node.js tries each address of a host: a quarter of the timeout, and at least its default of 500 ms, which is too
+ * short for distant peers.
  */
 export function attemptTimeoutOption(timeoutMs: number): { autoSelectFamilyAttemptTimeout: number } {
-  return { autoSelectFamilyAttemptTimeout: Math.max(250, Math.floor(timeoutMs / 4)) };
+  return { autoSelectFamilyAttemptTimeout: Math.max(500, Math.floor(timeoutMs / 4)) };
 }

@@ -15,7 +15,6 @@ export class SocketStream implements ByteStream {
   readonly steps = new DialSteps();
   readonly #socket: Socket;
   readonly #requiresCertificate: boolean;
-  #certificate: PeerCertificate | null = null;
   #listener: ByteStreamListener | null = null;
 
   /**
@@ -52,9 +51,7 @@ export class SocketStream implements ByteStream {
   }
 
   get certificate(): PeerCertificate | null {
-    // Cached, because on the dialing side Node.js 20 returns the certificate only once.
-    if (this.#requiresCertificate) this.#certificate ??= peerCertificate(this.#socket as TLSSocket);
-    return this.#certificate;
+    return this.#requiresCertificate ? peerCertificate(this.#socket as TLSSocket) : null;
   }
 
   begin(listener: ByteStreamListener): void {
@@ -68,8 +65,7 @@ export class SocketStream implements ByteStream {
 
   write(bytes: Uint8Array, written: () => void): void {
     const socket = this.#socket;
-    // Node.js also calls back if the socket is destroyed during the write, and then passes no error.
-    if (!socket.destroyed) socket.write(bytes, (error) => error || socket.destroyed || written());
+    if (!socket.destroyed) socket.write(bytes, (error) => error || written());
   }
 
   end(): void {

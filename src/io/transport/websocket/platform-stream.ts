@@ -5,7 +5,7 @@ import { inMicrotask } from '../../../base/core/microtask.ts';
 import type { ByteStream, ByteStreamListener, StreamRefusal } from '../stream/byte-stream.ts';
 import { sendInParts, MAX_MESSAGE_BYTES } from './message.ts';
 
-/** The part of `WebSocket` that the transport uses. Browsers, Node.js 22 and the package `ws` all provide it. */
+/** The part of `WebSocket` that the transport uses. Browsers, Node.js and the package `ws` all provide it. */
 export interface PlatformWebSocket {
   /** The transport sets this to `arraybuffer`. */
   binaryType: string;
@@ -65,7 +65,7 @@ class PlatformStream implements ByteStream {
     socket.binaryType = 'arraybuffer';
     socket.addEventListener('open', () => this.#listener?.connected());
     socket.addEventListener('message', ({ data }) => this.#onMessage(data));
-    // An error ends the connection, and early versions of Node.js 22 emit no `close` after a failed connect.
+    // An error ends the connection. The `close` event that follows would look like an orderly end.
     socket.addEventListener('error', () =>
       this.#onClosed(new Error('the WebSocket broke, and the platform does not tell why')),
     );

@@ -61,7 +61,7 @@ export function virtualizeImmediate(simProcess: SimulatedProcess, resource: obje
     const callback = real._onImmediate.bind(real);
     const timer = new VirtualTimer(simProcess, IMMEDIATE_MS, callback, real._argv);
     clearRealImmediate(real);
-    Reflect.set(real, '_onImmediate', callback); // Node.js 26 does not clear an immediate without a callback
+    Reflect.set(real, '_onImmediate', callback); // Node.js does not clear an immediate without a callback
     // The real `clearImmediate` first reads `_destroyed`. Intercept that read to cancel the virtual timer, and return
     // true so that it does nothing else.
     Object.defineProperty(real, '_destroyed', { get: () => Boolean(timer.close()) });

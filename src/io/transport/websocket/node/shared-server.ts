@@ -3,7 +3,7 @@
  * server's other traffic.
  */
 import type { IncomingMessage, Server } from 'node:http';
-import { Server as SecureServer } from 'node:https';
+import type { Server as SecureServer } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { sharedWeakMap } from '../../../../base/core/copies.ts';
 import { QuorateError } from '../../../../base/core/errors.ts';
@@ -27,18 +27,18 @@ export function handleUpgrades(server: Server | SecureServer, path: string, hand
   return sharedServer.add(path, handler);
 }
 
-/** The hook with which newer Node.js versions decide whether to upgrade a request. */
+/** The hook with which a server decides whether to upgrade a request. `@types/node` declares it only as an option. */
 interface UpgradeHook {
-  shouldUpgradeCallback?: (request: IncomingMessage) => boolean;
+  shouldUpgradeCallback: (request: IncomingMessage) => boolean;
 }
 
 class SharedServer {
   readonly #server: (Server | SecureServer) & UpgradeHook;
   readonly #handlers = new Map<string, UpgradeHandler>();
-  #previousHook: UpgradeHook['shouldUpgradeCallback'];
+  #previousHook: UpgradeHook['shouldUpgradeCallback'] | undefined;
 
   constructor(server: Server | SecureServer) {
-    this.#server = server;
+    this.#server = server as typeof server & UpgradeHook;
   }
 
   add(path: string, handler: UpgradeHandler): () => void {
@@ -58,7 +58,7 @@ class SharedServer {
   #listen(): void {
     this.#server.on('upgrade', this.#upgrade);
     this.#previousHook = this.#server.shouldUpgradeCallback;
-    if (this.#previousHook !== undefined) this.#server.shouldUpgradeCallback = this.#shouldUpgrade;
+    this.#server.shouldUpgradeCallback = this.#shouldUpgrade;
   }
 
   #stop(): void {
@@ -67,37 +67,23 @@ class SharedServer {
       this.#server.shouldUpgradeCallback = this.#previousHook!;
   }
 
-  /** Declines upgrades to protocols other than WebSocket, unless the user has an `upgrade` listener too. */
+  /**
+   * Declines upgrades to protocols other than WebSocket, unless the user has an `upgrade` listener too. Some clients
+   * always offer `h2c`, and the server then answers them as plain HTTP.
+   */
   readonly #shouldUpgrade = (request: IncomingMessage): boolean =>
     (isWebSocket(request) || this.#server.listenerCount('upgrade') > 1) &&
     this.#previousHook!.call(this.#server, request);
 
   /**
    * Routes an upgrade request to the handler for its path. Ignores the stream argument in favor of `request.socket`,
-   * because newer Node.js versions pass a different stream while the request body is incomplete.
+   * because Node.js passes a different stream while the request body is incomplete.
    */
   readonly #upgrade = (request: IncomingMessage, _stream: Duplex, head: Buffer): void => {
     const handler = this.#handlers.get(pathOf(request));
     if (isWebSocket(request) && handler !== undefined) handler(request, head);
-    else if (this.#server.listenerCount('upgrade') > 1) return;
-    else if (isWebSocket(request)) [...this.#handlers.values()][0]!(request, head);
-    else serveWithoutUpgrade(this.#server, request, head);
+    else if (this.#server.listenerCount('upgrade') === 1) [...this.#handlers.values()][0]!(request, head);
   };
-}
-
-/**
- * Replays a request without its upgrade headers, which some clients always send (`h2c`). A server may ignore them (RFC
- * 9110, section 7.8), as Node.js does when it has no `upgrade` listener. Needed where Node.js lacks
- * `shouldUpgradeCallback`.
- */
-function serveWithoutUpgrade(server: Server | SecureServer, request: IncomingMessage, head: Buffer): void {
-  const { method, url, httpVersion, rawHeaders, socket } = request;
-  const lines = [`${method} ${url} HTTP/${httpVersion}`];
-  for (let at = 0; at < rawHeaders.length; at += 2) {
-    if (!/^(upgrade|http2-settings)$/i.test(rawHeaders[at]!)) lines.push(`${rawHeaders[at]}: ${rawHeaders[at + 1]}`);
-  }
-  socket.unshift(Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), head]));
-  server.emit(server instanceof SecureServer ? 'secureConnection' : 'connection', socket);
 }
 
 function isWebSocket({ headers }: IncomingMessage): boolean {

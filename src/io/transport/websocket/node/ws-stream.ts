@@ -69,7 +69,7 @@ export class WsStream implements ByteStream {
     const ws = this.#ws;
     if (ws.readyState !== ws.OPEN) return;
     const sent = (error?: Error | null): void => {
-      if (!error && this.#socket?.destroyed !== true) written();
+      if (!error) written();
     };
     sendInParts(bytes, (part, last) => (last ? ws.send(part, sent) : ws.send(part)));
   }
@@ -101,7 +101,7 @@ export class WsStream implements ByteStream {
     const { keepAliveMs, certified: requiresCertificate } = this.#options;
     keepAlive(socket, keepAliveMs);
     if (!requiresCertificate) return;
-    // Cached, because on the dialing side Node.js 20 returns the certificate only once.
+    // Read it now: `ws` delivers buffered messages after the socket has closed, when the certificate is gone.
     if (socket instanceof TLSSocket) this.#certificate = peerCertificate(socket);
     else this.#certificate = { names: { ids: [], hosts: [] }, problem: 'it came without TLS' };
   }
