@@ -46,8 +46,7 @@ export class SchemaNames {
           pathKey([key]),
           (this.#declaredNames.get(pathKey([key])) ?? new Set<string>()).add(key),
         );
-      const part = this.#children.get(key) ?? new SchemaNames();
-      this.#children.set(key, part);
+      const part = this.#children.getOrInsertComputed(key, () => new SchemaNames());
       return part.#track(childOf(value, key));
     };
     return new Proxy(value, {

@@ -40,18 +40,14 @@ const spellingCache = /* @__PURE__ */ new WeakMap<object, ReadonlyMap<string, re
  * later.
  */
 export function matchingNames(name: string, owner: object, namesOf: () => readonly string[]): readonly string[] {
-  if (!spellingCache.has(owner))
-    spellingCache.set(owner, groupByName(namesOf().map((key) => [normalizeName(key), key])));
-  return spellingCache.get(owner)!.get(normalizeName(name)) ?? [];
+  const group = (): Map<string, string[]> => groupByName(namesOf().map((key) => [normalizeName(key), key]));
+  return spellingCache.getOrInsertComputed(owner, group).get(normalizeName(name)) ?? [];
 }
 
 /** Groups values by name. */
 export function groupByName<Value>(entries: readonly (readonly [string, Value])[]): Map<string, Value[]> {
   const collected = new Map<string, Value[]>();
-  for (const [name, value] of entries) {
-    if (!collected.has(name)) collected.set(name, []);
-    collected.get(name)!.push(value);
-  }
+  for (const [name, value] of entries) collected.getOrInsert(name, []).push(value);
   return collected;
 }
 

@@ -191,8 +191,7 @@ const warners = /* @__PURE__ */ new WeakMap<LogOptions, WarnOnce>();
  */
 export function warnerOf(owner: WarningOwner): WarnOnce {
   if (typeof owner === 'function') return owner;
-  if (!warners.has(owner)) warners.set(owner, createWarnOnce(owner));
-  return warners.get(owner)!;
+  return warners.getOrInsertComputed(owner, () => createWarnOnce(owner));
 }
 
 /**

@@ -155,8 +155,7 @@ function toPair({
   readonly systems?: ReadWriteSystem;
 }): ReadWriteSystem {
   if (systems === undefined && system !== undefined) {
-    if (!pairs.has(system)) pairs.set(system, readWrite({ read: checkSystem('system', system), write: system }));
-    return pairs.get(system)!;
+    return pairs.getOrInsertComputed(system, () => readWrite({ read: checkSystem('system', system), write: system }));
   }
   const allowed = 'a pair of systems from readWrite; to use one system for both, pass it as system instead';
   const pair = checkOptions('systems', systems!, allowed);

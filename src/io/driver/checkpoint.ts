@@ -17,8 +17,7 @@ export function checkpoint(
   chunks: AsyncIterable<Uint8Array>,
   options: CheckpointOptions,
 ): Promise<void> {
-  const groups = pendingCheckpoints.get(journal) ?? new Map<string, Promise<void>>();
-  pendingCheckpoints.set(journal, groups);
+  const groups = pendingCheckpoints.getOrInsertComputed(journal, () => new Map());
   const stored = checkWrite('checkpoint', journal.checkpoint(group, chunks, options));
   const ended = Promise.allSettled([groups.get(group), stored]).then(() => {
     if (groups.get(group) === ended) groups.delete(group);

@@ -86,9 +86,7 @@ class NodeCompatibleEmitter extends EventEmitter implements NodeEmitter {
   readonly #add = (event: EventName, entry: ListenerEntry): this => {
     if (entry.once) super.once(event, entry.listener, entry.context);
     else super.on(event, entry.listener, entry.context);
-    const entries = this.#entries.get(event) ?? [];
-    entries.push(entry);
-    this.#entries.set(event, entries);
+    this.#entries.getOrInsert(event, []).push(entry);
     return this;
   };
 

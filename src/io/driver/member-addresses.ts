@@ -53,8 +53,10 @@ export class MemberAddresses {
   constructor(transport: Transport, options?: { readonly stored?: boolean }) {
     this.#isStored = options?.stored === true;
     this.#transport = transport;
-    this.#shared = transports.get(transport) ?? { groups: new Set(), managedAddresses: new Map() };
-    transports.set(transport, this.#shared);
+    this.#shared = transports.getOrInsertComputed(transport, () => ({
+      groups: new Set(),
+      managedAddresses: new Map(),
+    }));
     this.#shared.groups.add(this);
   }
 
@@ -122,9 +124,7 @@ export class MemberAddresses {
 const fixedMemberAddresses = /* @__PURE__ */ sharedWeakMap<Transport, MemberAddresses>('fixedMemberAddresses');
 
 function fixedAddressesOf(transport: Transport): MemberAddresses {
-  const addresses = fixedMemberAddresses.get(transport) ?? new MemberAddresses(transport);
-  fixedMemberAddresses.set(transport, addresses);
-  return addresses;
+  return fixedMemberAddresses.getOrInsertComputed(transport, () => new MemberAddresses(transport));
 }
 
 /** Gives a transport the addresses of a fixed set of members: see {@link MemberAddresses.add}. */

@@ -35,7 +35,7 @@ export async function replayGroup(
     }
   }
   if (bytes === replayedBytes(journal, group)) return; // a new group needs no map entry
-  replayedSizes.set(journal, (replayedSizes.get(journal) ?? new Map<string, number>()).set(group, bytes));
+  replayedSizes.getOrInsert(journal, new Map()).set(group, bytes);
 }
 
 /** Checks that `for await` can read what a user's journal has returned. */

@@ -78,6 +78,6 @@ const NO_CAUSE =
 function explain(problems: readonly MemberProblem[]): string {
   if (problems.length === 0) return NO_CAUSE;
   const messages = new Map<string, string[]>();
-  for (const { message, remedy } of problems) messages.set(remedy, [...(messages.get(remedy) ?? []), message]);
+  for (const { message, remedy } of problems) messages.getOrInsert(remedy, []).push(message);
   return Array.from(messages, ([remedy, causes]) => `${causes.join(', ')}; ${remedy}`).join('. ');
 }

@@ -5,6 +5,5 @@ const runningGroups = /* @__PURE__ */ sharedWeakMap<Journal, Set<string>>('runni
 
 /** The groups of a journal on which a log node of this process is running. Each node adds and removes its own. */
 export function runningGroupsOf(journal: Journal): Set<string> {
-  if (!runningGroups.has(journal)) runningGroups.set(journal, new Set());
-  return runningGroups.get(journal)!;
+  return runningGroups.getOrInsertComputed(journal, () => new Set());
 }

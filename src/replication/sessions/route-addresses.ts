@@ -42,14 +42,13 @@ export class RouteAddresses {
 
   /** Records an address that a member has reported. @throws InvalidOptionError */
   learn(id: NodeId, learned: string): void {
-    const entry = this.#members.get(id) ?? {
+    const entry = this.#members.getOrInsertComputed(id, () => ({
       configured: null,
       learned: '',
       usesConfigured: false,
       inUse: null,
       since: -Infinity,
-    };
-    this.#members.set(id, entry);
+    }));
     const peer = this.#refresh(id, entry);
     if (learned === entry.learned && typeof peer?.address === 'string') return;
     entry.learned = learned;

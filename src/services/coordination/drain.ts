@@ -9,8 +9,7 @@ import type { CoordinationStore } from './store.ts';
 const holdersByStore = /* @__PURE__ */ sharedWeakMap<CoordinationStore, LockHolders>('lockHolders');
 
 export function holdersOf(store: CoordinationStore): LockHolders {
-  if (!holdersByStore.has(store)) holdersByStore.set(store, new LockHolders());
-  return holdersByStore.get(store)!;
+  return holdersByStore.getOrInsertComputed(store, () => new LockHolders());
 }
 
 /** The moments of a store's closing that the recipes on it follow. */
@@ -26,13 +25,11 @@ interface ClosingSignals {
 const signalsByStore = /* @__PURE__ */ sharedWeakMap<CoordinationStore, ClosingSignals>('closingSignals');
 
 export function closingOf(store: CoordinationStore): ClosingSignals {
-  if (!signalsByStore.has(store))
-    signalsByStore.set(store, {
-      draining: new AbortController(),
-      drained: new AbortController(),
-      closed: new AbortController(),
-    });
-  return signalsByStore.get(store)!;
+  return signalsByStore.getOrInsertComputed(store, () => ({
+    draining: new AbortController(),
+    drained: new AbortController(),
+    closed: new AbortController(),
+  }));
 }
 
 /** Asks the leaders with `stopsFirst` to stop now, so that they have the whole drain, however long other work takes. */

@@ -101,8 +101,7 @@ class ResultPoller {
 
   async #poll(): Promise<void> {
     const { engine, clock, random, pollMs, closed } = this.#link;
-    const pollers = activePollers.get(this.#link) ?? new Map<string, ResultPoller>();
-    activePollers.set(this.#link, pollers.set(this.#queue, this));
+    const pollers = activePollers.getOrInsertComputed(this.#link, () => new Map()).set(this.#queue, this);
     const unwatch = engine.watch(this.#queue, 'finished', () => this.#wakeUp.wake());
     for (let failures = 0; this.#waiters.size > 0;) {
       const waiters = [...this.#waiters.keys()];

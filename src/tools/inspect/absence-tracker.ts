@@ -90,8 +90,7 @@ export class AbsenceTracker {
     const { clock } = this.#sources;
     const awayMs = clock.now() - startedAt;
     const since = new Date(clock.wall() - awayMs).toISOString();
-    const absence = this.#absences.get(member) ?? { startedAt, since, reason, isReported: false };
-    this.#absences.set(member, absence);
+    const absence = this.#absences.getOrInsertComputed(member, () => ({ startedAt, since, reason, isReported: false }));
     absence.reason = reason;
     if (absence.isReported || clock.now() - absence.startedAt < POLL_MS) return;
     absence.isReported = true;

@@ -126,8 +126,7 @@ export class Metrics {
     this.#notify(this.#listeners, metrics);
     this.#entries.add(entry);
     for (const metric of metrics) {
-      if (!this.#byName.has(metric.name)) this.#byName.set(metric.name, { metric, keys: new Set() });
-      this.#byName.get(metric.name)!.keys.add(key);
+      this.#byName.getOrInsertComputed(metric.name, () => ({ metric, keys: new Set() })).keys.add(key);
     }
     return () => {
       if (!this.#entries.delete(entry)) return;

@@ -35,7 +35,7 @@ function parseFlags(args: readonly string[]): ConfigValues {
     const value = text ?? (hasNoValue ? !isNegated : next);
     if (text === undefined && !hasNoValue) i++;
     const key = isNegated ? name.slice('no-'.length) : name;
-    valuesByName.set(key, [...(valuesByName.get(key) ?? []), value]);
+    valuesByName.getOrInsert(key, []).push(value);
   }
   const groups = Array.from(valuesByName, ([name, values]) => {
     const value: unknown = values.length === 1 ? values[0] : values;

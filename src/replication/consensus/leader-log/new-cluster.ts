@@ -199,11 +199,9 @@ class ClusterSeeder {
   }
 
   #getOrCreateState(group: string): LeaderLogState {
-    const existing = this.#groups.get(group);
-    if (existing !== undefined) return existing;
-    const state = blankState(resolveLeaderLogOptions<LeaderLogOptions>({ id: this.#node }, {}));
-    this.#groups.set(group, state);
-    return state;
+    return this.#groups.getOrInsertComputed(group, () =>
+      blankState(resolveLeaderLogOptions<LeaderLogOptions>({ id: this.#node }, {})),
+    );
   }
 
   async #append(record: JournalRecord): Promise<void> {

@@ -33,8 +33,7 @@ const listings = /* @__PURE__ */ sharedWeakMap<Transport, Listing>('groups.listi
  * withdraws it.
  */
 export function announceGroup(transport: Transport, group: PartGroup, clock: Clock): () => void {
-  const listing = listings.get(transport) ?? openListing(transport, clock);
-  listings.set(transport, listing);
+  const listing = listings.getOrInsertComputed(transport, () => openListing(transport, clock));
   listing.groups.add(group);
   return () => {
     listing.groups.delete(group);

@@ -60,8 +60,7 @@ export class Barrier {
 
   async #join(signal: AbortSignal | undefined): Promise<void> {
     const store = this.#store;
-    const abandoned = abandonedKeys.get(store) ?? new Set<string>();
-    abandonedKeys.set(store, abandoned);
+    const abandoned = abandonedKeys.getOrInsertComputed(store, () => new Set());
     for (const key of abandoned) {
       // A key that is too long was never written, and must not fail every later wait.
       const deletion = retryCall(store, signal, () => store.delete(key, { signal }));

@@ -38,8 +38,7 @@ export class PermitWaiters {
     signal: AbortSignal | undefined,
     takeBatch: TakeBatch,
   ): Promise<QueueTicket> {
-    const byKind = waitersByStore.get(store) ?? new Map<string, PermitWaiters>();
-    waitersByStore.set(store, byKind);
+    const byKind = waitersByStore.getOrInsertComputed(store, () => new Map());
     const waiters = byKind.get(kind) ?? new PermitWaiters(kind, byKind);
     return new Promise((resolve, reject) => {
       waiters.#waiters.add({ signal, resolve, reject });

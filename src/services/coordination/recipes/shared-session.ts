@@ -63,8 +63,7 @@ export function heldKeysOf(session: Session): Set<HeldKey> | undefined {
  */
 export async function sharedSession(store: CoordinationStore, ttlMs: number, signal?: AbortSignal): Promise<Session> {
   checkSignal(signal);
-  const byTtl = sessions.get(store) ?? new Map<number, Promise<Session>>();
-  sessions.set(store, byTtl);
+  const byTtl = sessions.getOrInsertComputed(store, () => new Map());
   const known = byTtl.get(ttlMs);
   const opening = known ?? openSharedSession(store, ttlMs, byTtl);
   return new Promise((resolve, reject) => {

@@ -50,8 +50,7 @@ export function tryInRound<Result>(
   attempt: Attempt<Result>,
 ): Promise<Result | null> {
   return new Promise<Result | null>((resolve, reject) => {
-    const byKind = roundsByStore.get(store) ?? new Map<string, Round>();
-    roundsByStore.set(store, byKind);
+    const byKind = roundsByStore.getOrInsertComputed(store, () => new Map());
     const round = byKind.get(kind) ?? new Round();
     round.calls.add({ ...attempt, resolve, reject });
     if (byKind.has(kind)) return;

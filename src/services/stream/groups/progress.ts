@@ -27,8 +27,7 @@ const localConsumers = /* @__PURE__ */ sharedWeakMap<StreamLink, Set<LocalConsum
 
 /** Makes a consumer visible to the `Group` objects of this process, until the returned function is called. */
 export function registerLocalConsumer(link: StreamLink, local: LocalConsumer): Cancel {
-  const all = localConsumers.get(link) ?? new Set();
-  localConsumers.set(link, all.add(local));
+  const all = localConsumers.getOrInsert(link, new Set()).add(local);
   return () => void all.delete(local);
 }
 

@@ -158,9 +158,8 @@ export class Brokers implements Cluster {
     if (this.#isClosed) throw new ClosedError('the engine');
     const address = this.#addresses.get(nodeId);
     if (address === undefined && nodeId !== SEED) throw unavailableError('Kafka', `the broker ${nodeId} is down`);
-    const links = this.#links.get(nodeId) ?? new Map<Lane, BrokerLink>();
-    const link = links.get(lane) ?? new BrokerLink(this.#factory, this.#clock, address);
-    this.#links.set(nodeId, links.set(lane, link));
+    const links = this.#links.getOrInsertComputed(nodeId, () => new Map());
+    const link = links.getOrInsertComputed(lane, () => new BrokerLink(this.#factory, this.#clock, address));
     try {
       return await link.call(lane === 'metadata' ? ATTEMPT_MS : MAX_REQUEST_MS, (broker) => {
         // kafkajs logs each missing topic as an error, although most groups have no dead-letter topic.

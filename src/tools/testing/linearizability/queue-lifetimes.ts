@@ -49,9 +49,7 @@ export function groupByValue(operations: readonly QueueOperation[]): Map<string,
   const byValue = new Map<string, ValueOperations>();
   const entryOf = (value: unknown): ValueOperations => {
     const text = canonicalText(value);
-    const entry = byValue.get(text) ?? { enqueues: [], dequeues: [] };
-    byValue.set(text, entry);
-    return entry;
+    return byValue.getOrInsertComputed(text, () => ({ enqueues: [], dequeues: [] }));
   };
   for (const [i, { input, output }] of operations.entries()) {
     if (input.op === 'enqueue') entryOf(input.value).enqueues.push(i);

@@ -105,7 +105,7 @@ export class SimulatedNetwork {
     const cut = [...links];
     for (const [from, to] of cut) {
       const key = keyOf(from, to);
-      this.#cutLinks.set(key, (this.#cutLinks.get(key) ?? new Set()).add(cut));
+      this.#cutLinks.getOrInsert(key, new Set()).add(cut);
     }
     return () => {
       for (const [from, to] of cut) this.#endCut(keyOf(from, to), cut);

@@ -22,8 +22,7 @@ const sharedServers = /* @__PURE__ */ sharedWeakMap<Server | SecureServer, Share
  * @throws QuorateError with code `address-in-use` if another transport has that path
  */
 export function handleUpgrades(server: Server | SecureServer, path: string, handler: UpgradeHandler): () => void {
-  const sharedServer = sharedServers.get(server) ?? new SharedServer(server);
-  sharedServers.set(server, sharedServer);
+  const sharedServer = sharedServers.getOrInsertComputed(server, () => new SharedServer(server));
   return sharedServer.add(path, handler);
 }
 

@@ -38,9 +38,7 @@ export class PositionAllocator {
 
   /** Returns the allocator that all queues on a store share. */
   static of(store: CoordinationStore): PositionAllocator {
-    const allocator = allocators.get(store) ?? new PositionAllocator();
-    allocators.set(store, allocator);
-    return allocator;
+    return allocators.getOrInsertComputed(store, () => new PositionAllocator());
   }
 
   /** Takes the first free position at or after a time. */
