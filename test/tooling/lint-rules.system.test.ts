@@ -237,8 +237,8 @@ describe('style', () => {
     const long = (n: number): string => `export function f(): void {\n${lines(n)}}`;
     expect(await rulesBrokenBy('src/replication/raft/a.ts', long(68))).not.toContain('max-lines-per-function');
     expect(await rulesBrokenBy('src/replication/raft/a.ts', long(69))).toContain('max-lines-per-function');
-    expect(await rulesBrokenBy('src/replication/raft/a.ts', lines(799))).not.toContain('max-lines');
-    expect(await rulesBrokenBy('src/replication/raft/a.ts', lines(800))).toContain('max-lines');
+    expect(await rulesBrokenBy('src/replication/raft/a.ts', lines(800).trimEnd())).not.toContain('max-lines');
+    expect(await rulesBrokenBy('src/replication/raft/a.ts', lines(801).trimEnd())).toContain('max-lines');
   });
 
   it('requires return types on exported functions', async () => {

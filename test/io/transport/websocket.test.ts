@@ -87,7 +87,7 @@ describe('portable WebSocket client', () => {
 
   it('rejects a `WebSocket` option that is not a constructor', async () => {
     const options = { id: 'page', cluster: 'test', WebSocket: 17 as never };
-    await expect(openClient(options)).rejects.toThrow('on Node.js import from quorate/transport/websocket/node');
+    await expect(openClient(options)).rejects.toThrow('it must be a WebSocket class');
   });
 });
 

@@ -513,7 +513,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a client follows one of its members to another cluster',
     suite: 'test/replication/log/cluster-id.system.test.ts',
     file: 'replication/log/cluster-requests.ts',
-    find: '.every((id) => members.has(id))',
-    replace: '.some((id) => members.has(id))',
+    find: 'this.#members.isSubsetOf(members)',
+    replace: '!this.#members.isDisjointFrom(members)',
   },
 ];
