@@ -12,12 +12,15 @@ import {
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const bench = new URL('../../bench/', import.meta.url);
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const STAMP = '.installed-lock.json';
 
 /**
  * Installs a folder's packages if they are missing or differ from its lockfile. Test files call this concurrently, so
  * each installs into a temporary folder, and the first to finish renames its result into place.
+ *
+ * It links this package among them, so that the folder can use its public import paths. A `file:` dependency would put
+ * all its development tools in the lockfile, and any change to them would break the installation.
  */
 export function installPackages(folder: URL): void {
   const [target, lock] = [fileURLToPath(folder), readFileSync(new URL('package-lock.json', folder), 'utf8')];
@@ -33,6 +36,7 @@ export function installPackages(folder: URL): void {
     const command = 'npm ci --ignore-scripts --loglevel=error --no-engine-strict';
     if (spawnSync(command, { cwd, shell: true, stdio: ['ignore', 2, 2] }).status !== 0)
       throw new Error(`npm ci for ${target} failed`);
+    symlinkSync(root, join(cwd, 'node_modules/quorate'), 'junction'); // needs no privilege on Windows
     writeFileSync(join(cwd, 'node_modules', STAMP), lock);
     if (existsSync(modules) && !isInstalled()) renameSync(modules, join(cwd, 'old'));
     renameSync(join(cwd, 'node_modules'), modules);
@@ -43,13 +47,7 @@ export function installPackages(folder: URL): void {
   }
 }
 
-/**
- * Installs the benchmarks' dependencies, and symlinks this package among them so that suites use its public import
- * paths. A `file:` dependency would put all its development tools in the lockfile, and any change to them would break
- * the installation.
- */
+/** Installs the benchmarks' dependencies. */
 export function installBenchPackages(): void {
-  installPackages(bench);
-  const link = new URL('node_modules/quorate', bench);
-  if (!existsSync(link)) symlinkSync('../..', fileURLToPath(link), 'junction'); // needs no privilege on Windows
+  installPackages(new URL('../../bench/', import.meta.url));
 }

@@ -1,6 +1,7 @@
 // Hono
 import { createServer } from 'node:http';
 import { Hono } from 'hono';
+import { mount } from 'hono/mount';
 import { fetchListener, GracefulServer } from 'quorate/http/node';
 import { inspect } from 'quorate/inspect';
 import { httpHandler } from 'quorate/rpc/http';
@@ -17,4 +18,4 @@ app.use(async (c, next) => {
   else c.res = c.body(null, 429);
   for (const [name, value] of Object.entries(headers)) c.header(name, value);
 });
-app.mount('/rpc', httpHandler(rpc));
+app.all('/rpc/*', mount(httpHandler(rpc)));
