@@ -190,8 +190,12 @@ function mysqlConnector(pool: MysqlPool, warnOnce: WarnOnce): Connect {
 export type { SqliteHandle };
 
 /**
- * Creates a `Database` for SQLite from a `better-sqlite3`, `libsql` or `node:sqlite` handle. Transactions run one at
+ * Creates a `Database` for SQLite from a `node:sqlite`, `better-sqlite3` or `libsql` handle. Transactions run one at
  * a time.
+ *
+ * All three drivers give the same results. A query takes one statement, and a value for each placeholder: a string,
+ * number, bigint, boolean, bytes or `null`. It rejects anything else, such as a `Date`, with code `invalid-option`. In
+ * rows, a blob is a `Buffer`, and an integer is a bigint if a number would round it.
  *
  * Other statements on the handle become part of the running transaction. Once this package keeps tables in the
  * database, that happens only while the transaction awaits a timer or I/O. Inside a transaction, use only its `query`:
@@ -200,7 +204,7 @@ export type { SqliteHandle };
  * @throws InvalidOptionError
  */
 export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings = {}): Database {
-  checkMethod(handle, 'prepare', 'a database of better-sqlite3, libsql or node:sqlite');
+  checkMethod(handle, 'prepare', 'a database of node:sqlite, better-sqlite3 or libsql');
   const connection = { driver: handle, query: sqliteQuery(handle) };
   return sqliteDatabaseOn(() => connection, settings);
 }

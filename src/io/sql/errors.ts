@@ -174,6 +174,7 @@ const PERMANENT_CODES: readonly unknown[] = [
   ...[1093, 1096, 1111, 1116, 1175, 1191, 1193, 1210, 1221, 1238, 1267, 1270, 1271, 1273], // invalid statements
   ...[1288, 1347, 1348, 1393, 1395, 1442, 1471, 1906, 3065, 3105],
   ...['ER_MISSING_PARAMETER', 'ER_PARAMETER_UNDEFINED', 'UNDEFINED_VALUE', 'MAX_PARAMETERS_EXCEEDED'], // driver errors
+  'invalid-option', // a statement or value that SQLite's drivers would misread
 ];
 
 /** Permanent SQLite errors: invalid statements, read-only files, invalid values and constraint violations. */

@@ -81,7 +81,7 @@ export function commandOf(rows: readonly Row[]): string {
  * How many rows an INSERT, UPDATE or DELETE has affected, as its driver counts them.
  *
  * @param rows - the array that the query resolved with, not a copy
- * @returns `undefined` if the driver does not report it: for `node:sqlite`, and for RETURNING in SQLite and MariaDB
+ * @returns `undefined` if the driver does not report it: for RETURNING in SQLite and MariaDB
  */
 export function affectedRows(rows: readonly Row[]): number | undefined {
   const { count, command } = rows as unknown as Row; // `postgres` sets these on the array

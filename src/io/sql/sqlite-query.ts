@@ -1,6 +1,7 @@
-import { transactionControlOf } from './transaction-state.ts';
+import { isDataStatement, transactionControlOf } from './transaction-state.ts';
 import { classifySqlError } from './errors.ts';
 import type { DriverQuery, Row } from './query.ts';
+import { argumentsFor, parseStatement, returnsRows, rowReader, type ParsedStatement, type PreparedStatement } from './sqlite-statement.ts';
 
 /*
  * Runs statements on a SQLite handle, with a workaround for libsql.
@@ -11,11 +12,11 @@ import type { DriverQuery, Row } from './query.ts';
  * statement runs.
  */
 
-/** A database from `better-sqlite3`, `libsql` or `node:sqlite`. */
+/** A database from `node:sqlite`, `better-sqlite3` or `libsql`. */
 export interface SqliteHandle {
   /** Prepares a statement. */
   prepare(text: string): {
-    /** Whether the statement returns rows. `node:sqlite` lacks this field; its `all` runs any statement. */
+    /** Whether the statement returns rows. `node:sqlite` lacks this field. */
     readonly reader?: boolean;
     /** Runs the statement and returns its rows. */
     all(...values: never[]): unknown;
@@ -37,7 +38,8 @@ const staysActive = (error: unknown): boolean => classifySqlError(error) === 'co
 
 /** Creates the function that runs statements on a handle. */
 export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknown }): DriverQuery {
-  const prepared = new Map<string, ReturnType<SqliteHandle['prepare']>>();
+  const prepared = new Map<string, { readonly parsed: ParsedStatement; readonly statement: PreparedStatement }>();
+  const readRows = rowReader(handle);
   let unfinished: (() => unknown) | undefined;
   return (text, values) => {
     const control = /^\s*RELEASE\b/i.test(text) ? 'commit' : transactionControlOf(text);
@@ -48,15 +50,18 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
       if (!staysActive(error)) unfinished = undefined;
       else if (control !== 'rollback') throw error;
     }
+    const cached = prepared.get(text);
+    const parsed = cached?.parsed ?? parseStatement(text);
+    if (parsed.text === '') return [];
     if (control !== undefined && handle.exec) return void handle.exec(text);
-    const statement = prepared.get(text) ?? handle.prepare(text);
-    const parameters = values.map((value) => (typeof value === 'boolean' ? Number(value) : value)) as never[];
-    const hasRows = statement.reader !== false;
-    const run = (): unknown => (hasRows ? statement.all(...parameters) : statement.run(...parameters));
+    const statement = cached?.statement ?? (handle.prepare(parsed.text) as PreparedStatement);
+    const args = argumentsFor(statement, parsed, values);
+    const hasRows = cached === undefined && returnsRows(statement);
+    const run = (): unknown => (hasRows ? readRows(statement, args) : summarize(text, statement.run(...args)));
     prepared.delete(text); // LRU order: re-added at the end, and only on success
     try {
       const result = run();
-      if (!hasRows) prepared.set(text, statement); // queries are not cached: their columns may change
+      if (!hasRows) prepared.set(text, { parsed, statement }); // queries are not cached: their columns may change
       if (prepared.size > MAX_PREPARED) prepared.delete(prepared.keys().next().value!);
       return result;
     } catch (error) {
@@ -68,6 +73,11 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
     }
   };
 }
+
+/** Counts the changed rows. After a statement such as CREATE, some drivers repeat the count of the previous write. */
+const summarize = (text: string, result: unknown): object => ({
+  changes: isDataStatement(text) ? Number((result as Row)['changes']) : 0,
+});
 
 /** Runs a statement so that it has no effect: a read reaches its end, and a write fails at once. */
 function runReadOnly(handle: SqliteHandle, run: () => unknown): void {

@@ -33,25 +33,6 @@ function setUp({ hasExec = true, queryOnly = 0 } = {}) {
   return { run, prepared: () => prepare.mock.calls.flat() };
 }
 
-it.each([
-  [{ reader: true }, 'all'],
-  [{}, 'all'],
-  [{ reader: false }, 'run'],
-])(
-  'a prepared statement with the fields %j is executed through `%s`, with booleans bound as numbers',
-  (fields, method) => {
-    const statement = {
-      ...fields,
-      all: (...values: unknown[]) => ['all', values],
-      run: (...values: unknown[]) => ['run', values],
-    };
-    expect(sqliteQuery({ prepare: () => statement })('', [true, false, 'a', null])).toEqual([
-      method,
-      [1, 0, 'a', null],
-    ]);
-  },
-);
-
 it('transaction control is executed without a prepared statement', () => {
   const { run, prepared } = setUp();
   const texts = ['BEGIN', 'RELEASE a', '  release b', 'SELECT release', 'COMMIT', 'ROLLBACK'];

@@ -41,7 +41,7 @@ async function createBackend(value: object): Promise<Backend> {
     return new PgliteBackend(handle, await loadPg());
   }
   if (typeof (handle.inTransaction ?? handle.isTransaction) === 'boolean') return new SqliteBackend(handle);
-  const allowed = 'a current PGlite, or a database of libsql, better-sqlite3 or node:sqlite (since Node.js 22.16)';
+  const allowed = 'a current PGlite, or a database of node:sqlite, better-sqlite3 or libsql';
   throw new InvalidOptionError('database', typeof value, allowed);
 }
 

@@ -5,13 +5,13 @@
 import { evictOldest } from '../../../../base/collections/evict.ts';
 import type { Cancel } from '../../../../base/core/clock.ts';
 import { systemClock } from '../../../../base/core/system.ts';
+import { argumentsFor, parseStatement, rowReader, type ParsedStatement, type PreparedStatement } from '../../../../io/sql/sqlite-statement.ts';
 import { transactionControlOf } from '../../../../io/sql/transaction-state.ts';
 import { selectText, type Backend, type Statement, type StatementResult } from './backend.ts';
 import type { TestSqliteHandle } from './types.ts';
 
 /** A prepared statement of libsql, better-sqlite3 or `node:sqlite`. */
-interface Prepared {
-  all(...values: unknown[]): unknown[];
+interface Prepared extends PreparedStatement {
   run(...values: unknown[]): { readonly changes: number | bigint };
   columns(): StatementResult['fields'];
   raw?(isOn: boolean): unknown;
@@ -52,12 +52,14 @@ export class SqliteBackend implements Backend {
   readonly dialect = 'sqlite';
   readonly driver: TestSqliteHandle;
   onNotification?: (channel: string, payload: string) => void;
-  readonly #prepared = new Map<string, readonly [Prepared, StatementResult['fields']]>();
+  readonly #prepared = new Map<string, readonly [Prepared, StatementResult['fields'], ParsedStatement]>();
+  readonly #readRows: ReturnType<typeof rowReader>;
   #isSimulated = false;
   #storedTime: number | undefined;
 
   constructor(handle: TestSqliteHandle) {
     this.driver = handle;
+    this.#readRows = rowReader(handle);
   }
 
   get isInTransaction(): boolean {
@@ -71,18 +73,20 @@ export class SqliteBackend implements Backend {
     if (command !== 'SELECT' || /now|time|date|julianday|unixepoch/i.test(text)) this.#storeTime();
     if (isDdl) this.#prepared.clear();
     if (command === 'ROLLBACK') this.#storedTime = undefined;
-    if (isDdl || transactionControlOf(text) !== undefined) {
+    const key = `${statement.rowMode} ${text}`;
+    const cached = this.#prepared.get(key);
+    const isScript = values.length === 0 && (isDdl || transactionControlOf(text) !== undefined);
+    const parsed = isScript ? undefined : (cached?.[2] ?? parseStatement(text));
+    if (!parsed?.text) {
       this.driver.exec(text);
       return { command, rowCount: null, rows: [], fields: [] };
     }
-    const key = `${statement.rowMode} ${text}`;
-    const [prepared, fields] = this.#prepared.get(key) ?? this.#prepare(statement);
+    const [prepared, fields] = cached ?? this.#prepare({ ...statement, text: parsed.text });
     this.#prepared.delete(key); // libsql cannot reuse a statement that has failed
-    const list = values.map((value) => (typeof value === 'boolean' ? Number(value) : value));
-    const parameters = prepared.raw ? [list] : list; // libsql mistakes a lone null or Buffer for named parameters
-    const rows = fields.length > 0 ? prepared.all(...parameters) : [];
-    const rowCount = fields.length > 0 ? rows.length : Number(prepared.run(...parameters).changes);
-    if (this.#isSimulated) evictOldest(this.#prepared.set(key, [prepared, fields]), MAX_PREPARED);
+    const args = argumentsFor(prepared, parsed, values);
+    const rows = fields.length > 0 ? this.#readRows(prepared, args) : [];
+    const rowCount = fields.length > 0 ? rows.length : Number(prepared.run(...args).changes);
+    if (this.#isSimulated) evictOldest(this.#prepared.set(key, [prepared, fields, parsed]), MAX_PREPARED);
     const channel = /^(INSERT|UPDATE|DELETE)$/.test(command) && rowCount > 0 ? ENGINE_TABLE.exec(text)?.[0] : undefined;
     if (channel !== undefined) this.onNotification?.(channel, '');
     return { command, rowCount, rows, fields };
@@ -146,9 +150,7 @@ export class SqliteBackend implements Backend {
   }
 
   #prepare({ text, rowMode }: Statement): [Prepared, StatementResult['fields']] {
-    const prepared = this.driver.prepare(this.#isSimulated ? withSimulatedTime(text) : text) as Prepared & {
-      readonly reader?: boolean;
-    };
+    const prepared = this.driver.prepare(this.#isSimulated ? withSimulatedTime(text) : text) as Prepared;
     const fields = prepared.reader === false ? [] : prepared.columns();
     if (rowMode === 'array' && fields.length > 0) {
       prepared.raw?.(true);

@@ -18,7 +18,7 @@ export interface PgliteHandle {
   ): Promise<void>;
 }
 
-/** A database from `libsql`, `better-sqlite3`, or `node:sqlite` since Node.js 22.16. */
+/** A database from `node:sqlite`, `better-sqlite3` or `libsql`. */
 export interface TestSqliteHandle {
   /** Whether a transaction is open. */
   readonly inTransaction?: boolean;

@@ -1,0 +1,156 @@
+/**
+ * Makes the three SQLite drivers agree on statements, parameters and rows. On their own, they variously ignore a second
+ * statement, bind NULL for a missing value, take an object for named parameters, spread an array, and round integers.
+ */
+import { isBytes } from '../../base/core/bytes.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+
+/** A prepared statement of `node:sqlite`, `better-sqlite3` or `libsql`. */
+export interface PreparedStatement {
+  readonly reader?: boolean;
+  all(...values: unknown[]): unknown;
+  run(...values: unknown[]): unknown;
+  columns?(): readonly unknown[];
+  /** Only in `node:sqlite`. */
+  setReadBigInts?(isOn: boolean): unknown;
+  /** Not in `node:sqlite`. */
+  safeIntegers?(isOn: boolean): unknown;
+  /** Only in `libsql`. */
+  readonly interrupt?: unknown;
+}
+
+/** One statement, ready for any driver. */
+export interface ParsedStatement {
+  /** Has only `?` placeholders, the one kind that all drivers bind alike. Empty if there is no statement. */
+  readonly text: string;
+  /** For each placeholder, the position of its value, counted from 1, or its name. */
+  readonly keys: readonly (number | string)[];
+}
+
+const COMMENT = String.raw`--[^\n]*|/\*[^]*?(?:\*/|$)`;
+/** Matches quoted text and comments, which are skipped, and captures placeholders. */
+const TOKEN = /* @__PURE__ */ (() =>
+  new RegExp(
+    String.raw`'[^']*'|"[^"]*"|\x60[^\x60]*\x60|\[[^\]]*\]|${COMMENT}|;|(\?\d*|(?:[:@]|(?<![\w$\x80-\uffff])\$)[\w$\x80-\uffff]+)`,
+    'g',
+  ))();
+const COMMENTS = /* @__PURE__ */ new RegExp(COMMENT, 'g');
+const TRIGGER = /^[\s;]*(?:EXPLAIN\s+(?:QUERY\s+PLAN\s+)?)?CREATE\s+(?:TEMP(?:ORARY)?\s+)?TRIGGER\b/i;
+
+const withoutComments = (text: string): string => text.replace(COMMENTS, ' ');
+const isBlank = (text: string): boolean => /^[\s;]*$/.test(withoutComments(text));
+
+/** @throws QuorateError with code `invalid-option` if the text has several statements */
+export function parseStatement(source: string): ParsedStatement {
+  if (source.includes('\0')) throw new InvalidOptionError('the SQL', source, 'free of NUL, where SQLite stops reading');
+  const keys: (number | string)[] = [];
+  let [text, copiedTo, partStart, highest, end] = ['', 0, 0, 0, source.length];
+  for (const { 0: token, 1: placeholder, index } of source.matchAll(TOKEN)) {
+    if (placeholder !== undefined) {
+      const name = placeholder.slice(1);
+      const key = name === '' ? highest + 1 : /^[?$]\d+$/.test(placeholder) ? Number(name) : name;
+      if (typeof key === 'number') highest = Math.max(highest, key);
+      keys.push(key);
+      text += `${source.slice(copiedTo, index)}?`;
+      copiedTo = index + token.length;
+    } else if (token === ';') {
+      const code = withoutComments(source.slice(0, index));
+      const lastPart = withoutComments(source.slice(partStart, index)).trim();
+      partStart = index + 1;
+      // The body of a trigger has semicolons. As in `sqlite3_complete`, only `; END;` ends it.
+      if (TRIGGER.test(code) ? !/^END$/i.test(lastPart) : isBlank(code)) continue;
+      end = index;
+      break;
+    }
+  }
+  if (!isBlank(source.slice(end))) {
+    const remedy = "pass each to its own query call, or run the script with the handle's exec method";
+    throw new QuorateError('invalid-option', `the SQL has several statements, and SQLite runs only one; ${remedy}`);
+  }
+  text += source.slice(copiedTo, end);
+  return { text: !/^\s*\w/.test(text) && isBlank(text) ? '' : text, keys };
+}
+
+/**
+ * Checks and converts the values of a statement, and returns the arguments for its `all` or `run`.
+ *
+ * @throws InvalidOptionError if a value is missing or left over, or SQLite cannot store it
+ */
+export function argumentsFor(prepared: PreparedStatement, { keys }: ParsedStatement, values: readonly unknown[]): unknown[] {
+  const isNamed = typeof keys[0] === 'string';
+  const count = isNamed ? 1 : keys.reduce<number>((highest, key) => Math.max(highest, Number(key) || 0), 0);
+  if (values.length !== count)
+    throw new InvalidOptionError('the number of SQL values', values.length, isNamed ? '1: an object' : `${count}`);
+  const parameters = keys.map((key) => {
+    const [holder, field] = isNamed ? [Object(values[0]) as object, key] : [values, Number(key) - 1];
+    if (isNamed ? typeof key === 'number' || !(field in holder) : !(Number(field) >= 0))
+      throw new InvalidOptionError(`SQL parameter ${key}`, undefined, 'among the values');
+    return toParameter(key, Reflect.get(holder, field), prepared.interrupt !== undefined);
+  });
+  return prepared.safeIntegers ? [parameters] : parameters; // libsql mistakes a lone null or Buffer for named parameters
+}
+
+function toParameter(key: number | string, value: unknown, isLibsql: boolean): unknown {
+  const refuse = (allowed: string): never => {
+    throw new InvalidOptionError(`SQL parameter ${key}`, value, allowed);
+  };
+  switch (typeof value) {
+    case 'string':
+      return isLibsql && value.includes('\0') ? refuse('free of NUL, where libsql cuts a string; pass bytes') : value;
+    case 'number':
+      if (Number.isNaN(value)) refuse('a number that SQLite can store, or null');
+      // The drivers bind every number as a float, which a text column stores as '3000.0'.
+      return Number.isSafeInteger(value) ? BigInt(value) : value;
+    case 'boolean':
+      return BigInt(value);
+    case 'bigint':
+      return BigInt.asIntN(64, value) === value ? value : refuse('a signed 64-bit integer');
+    default:
+      if (value === null || value === undefined) return null;
+      return (
+        toBuffer(value) ??
+        refuse('a string, number, bigint, boolean, bytes or null in SQLite; use toISOString() or JSON.stringify()')
+      );
+  }
+}
+
+/** Returns bytes as a `Buffer`, as the PostgreSQL and MySQL drivers do, and `undefined` for other values. */
+function toBuffer(value: unknown): Uint8Array | undefined {
+  const { Buffer } = globalThis;
+  if (isBytes(value)) return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+  // `instanceof` fails in Jest, where the driver's objects come from another realm.
+  const isArrayBuffer = Object.prototype.toString.call(value) === '[object ArrayBuffer]';
+  return isArrayBuffer ? Buffer.from(value as ArrayBuffer) : undefined;
+}
+
+/** Whether a statement returns rows. If a custom handle does not say, its `all` must run any statement. */
+export const returnsRows = (prepared: PreparedStatement): boolean =>
+  prepared.reader ?? prepared.columns?.().length !== 0;
+
+const MAX_SAFE = /* @__PURE__ */ BigInt(Number.MAX_SAFE_INTEGER);
+
+/**
+ * Creates the function that runs a statement of a handle, and returns its rows as plain objects, or as arrays if the
+ * statement is set to. An integer is a bigint if a number would round it, or if the handle is set to return bigints.
+ */
+export function rowReader(handle: {
+  prepare(text: string): unknown;
+}): (prepared: PreparedStatement, args: readonly unknown[]) => unknown[] {
+  let keepsBigInts: boolean | undefined;
+  const toValue = (value: unknown): unknown => {
+    if (typeof value === 'object') return value && (toBuffer(value) ?? value);
+    if (typeof value !== 'bigint' || value > MAX_SAFE || value < -MAX_SAFE) return value;
+    keepsBigInts ??= ((handle.prepare('SELECT 1 AS n') as PreparedStatement).all() as { n: unknown }[])[0]!.n === 1n;
+    return keepsBigInts ? value : Number(value);
+  };
+  return (prepared, args) => {
+    prepared.setReadBigInts?.(true);
+    prepared.safeIntegers?.(true);
+    return (prepared.all(...args) as object[]).map((driverRow) => {
+      if (Array.isArray(driverRow)) return driverRow.map(toValue);
+      const row: Record<string, unknown> = { ...driverRow };
+      for (const column in row) row[column] = toValue(row[column]);
+      return row;
+    });
+  };
+}
