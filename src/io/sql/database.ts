@@ -14,6 +14,7 @@ import { LeasedConnection, databaseUnavailable } from './leased-connection.ts';
 import { knownPoolOf } from './pools.ts';
 import { hasCommitted, type DriverQuery, type Query } from './query.ts';
 import { retryWhileBusy, untilOwnTurn } from './sqlite-turns.ts';
+import { StatementQueue } from './statement-queue.ts';
 import { StatementWatch } from './statement-watch.ts';
 import { Statements } from './statements.ts';
 import { tlsRemedyFor } from './url-tls.ts';
@@ -213,8 +214,9 @@ export class Database {
   }
 
   /**
-   * Runs `work` on a dedicated connection, without a transaction. If `autocommit` is off in MariaDB or MySQL, the
-   * statements are committed when `work` returns, and rolled back when `work` throws.
+   * Runs `work` on a dedicated connection, without a transaction. Its statements run one after another. If
+   * `autocommit` is off in MariaDB or MySQL, they are committed when `work` returns,
+   * and rolled back when `work` throws.
    *
    * @param work - runs statements with `query`; calling `discard` closes the connection afterwards instead of reusing
    * it
@@ -225,16 +227,21 @@ export class Database {
   connection<Result>(work: (query: Query, discard: () => void) => Promise<Result>): Promise<Result> {
     return this.#withConnection((connection) => {
       connection.autocommitDialect = this.dialect;
-      let isReleased = false;
       const run = async (rawQuery: Query): Promise<Result> => {
-        const query: Query = (text, values) => (isReleased ? this.#runLate(text, values) : rawQuery(text, values));
+        const queue = new StatementQueue();
+        const send = this.retriesBusy ? retryWhileBusy(this, connection.driver, rawQuery) : rawQuery;
+        let isReleased = false;
+        const query: Query = async (text, values = []) => {
+          const parameters = [...values];
+          return isReleased ? this.#runLate(text, parameters) : queue.add(() => send(text, parameters));
+        };
         try {
-          return await work(
-            this.retriesBusy ? retryWhileBusy(this, connection.driver, query) : query,
-            () => void (connection.isBroken = true),
-          );
+          return await work(query, () => void (connection.isBroken = true));
         } finally {
           isReleased = true;
+          // A queued statement must not run in the next caller's turn. Only a server's connection is really discarded.
+          const isClosing = connection.isBroken && this.dialect !== 'sqlite';
+          if (queue.pending.size > 0 && !isClosing) await Promise.allSettled(queue.pending);
         }
       };
       return this.dialect === 'mysql' ? runAndCommit(connection, run) : run(connection.query);

@@ -100,10 +100,10 @@ async function reserveOutsideTransaction(database: Database): Promise<SqlConnect
 
 /**
  * Repeats a statement outside a transaction while another process has locked the file. Such a statement has had no
- * effect. Later statements wait behind it.
+ * effect.
  */
 export function retryWhileBusy({ clock }: Database, driver: unknown, query: Query): Query {
-  const run = async (...statement: Parameters<Query>): ReturnType<Query> => {
+  return async (...statement) => {
     for (const deadline = clock.now() + MAX_WAIT_MS; ; await sleep(clock, POLL_MS)) {
       const mayRetry = !hasOpenTransaction(driver) && clock.now() < deadline;
       try {
@@ -113,13 +113,6 @@ export function retryWhileBusy({ clock }: Database, driver: unknown, query: Quer
           throw error;
       }
     }
-  };
-  let last: Promise<unknown> | undefined;
-  return (...statement) => {
-    const result = last === undefined ? run(...statement) : last.then(() => run(...statement));
-    const end = (): void => void (last === settled && (last = undefined));
-    const settled: Promise<unknown> = (last = result.then(end, end));
-    return result;
   };
 }
 

@@ -20,6 +20,7 @@ import { fullReasonOf, hasCode } from './errors.ts';
 import type { LeasedConnection } from './leased-connection.ts';
 import { withoutPrepareMark } from './prepared.ts';
 import type { DriverQuery, Query } from './query.ts';
+import { StatementQueue } from './statement-queue.ts';
 
 /** Maps each transaction's query function to the transaction, across all databases. */
 const transactions = /* @__PURE__ */ sharedWeakMap<DriverQuery, Statements>('statements.transactions');
@@ -55,9 +56,7 @@ export class Statements {
   readonly connection: LeasedConnection;
   readonly #bounds: TransactionBounds;
   readonly #warnOnce: WarnOnce;
-  /** The running and queued statements, in execution order. */
-  readonly #running = new Set<Promise<unknown>>();
-  #queueTail: Promise<unknown> = Promise.resolve();
+  readonly #queue = new StatementQueue();
   /**
    * Whether a transaction is open. If a user statement ends it early, the state is `closed` until a new one begins, or
    * `locked` if BEGIN would release table locks.
@@ -99,20 +98,13 @@ export class Statements {
   }
 
   /** Queues a statement that `call` sends directly through the driver. */
-  sendByDriver(text: string, call: () => unknown): Promise<unknown> {
+  async sendByDriver(text: string, call: () => unknown): Promise<unknown> {
     return this.#send(text, () => this.connection.call(call, text));
   }
 
-  async #send<Result>(text: string, call: () => Promise<Result>): Promise<Result> {
+  #send<Result>(text: string, call: () => Promise<Result>): Promise<Result> {
     this.checkOpen();
-    const run = (): Promise<Result> => this.#runNow(text, call);
-    const running = this.#running.size === 0 ? run() : this.#queueTail.then(run, run);
-    this.#running.add((this.#queueTail = running));
-    try {
-      return await running;
-    } finally {
-      this.#running.delete(running);
-    }
+    return this.#queue.add(() => this.#runNow(text, call));
   }
 
   /** Throws if the transaction has finished or been aborted. @throws QuorateError with code `transaction-over` */
@@ -199,7 +191,7 @@ export class Statements {
    */
   async end(): Promise<void> {
     this.#isFinished = true;
-    await Promise.all(this.#running);
+    await Promise.all(this.#queue.pending);
     const failure = this.#failure;
     if (failure?.isFinal === true) throw failure.error;
     // PostgreSQL silently turns the COMMIT of a failed transaction into a rollback. If a statement may have failed, run
@@ -219,7 +211,7 @@ export class Statements {
   async abandon(error: unknown): Promise<unknown> {
     this.#isFinished = true;
     this.connection.isAbandoned = true;
-    await Promise.allSettled(this.#running);
+    await Promise.allSettled(this.#queue.pending);
     const failure = this.#failure;
     if (failure === null) return error;
     const isConsequence = (cause: unknown): boolean =>

@@ -1,21 +1,21 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sqliteDatabase } from '../../../src/entries/sql.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { sqliteDatabaseOn } from '../../../src/io/sql/drivers.ts';
-import { retryWhileBusy } from '../../../src/io/sql/sqlite-turns.ts';
 
 describe('a statement that finds the file locked', () => {
   const busy = Object.assign(new Error('database is locked'), { code: 'SQLITE_BUSY' });
 
   function setup(handle = { inTransaction: false }) {
     const [clock, send] = [new VirtualClock(), vi.fn((_: string) => Promise.resolve([]))];
-    return { clock, send, query: retryWhileBusy(sqliteDatabase({ prepare: vi.fn() }, { clock }), handle, send) };
+    const database = sqliteDatabaseOn(() => ({ driver: handle, query: (text) => send(text) }), { clock });
+    database.retriesBusy = true;
+    return { clock, send, database, query: (text: string) => database.connection((query) => query(text)) };
   }
 
   it('is repeated before later statements run', async () => {
-    const { clock, send, query } = setup();
+    const { clock, send, database } = setup();
     send.mockRejectedValueOnce(busy);
-    await Promise.all([query('first'), query('second'), clock.run(100)]);
+    await Promise.all([database.connection((query) => Promise.all([query('first'), query('second')])), clock.run(100)]);
     expect(send.mock.calls.flat()).toEqual(['first', 'first', 'second']);
   });
 
