@@ -34,7 +34,7 @@ const packages = {
   'src/base/quorum/analysis/load-yalps.ts': ['yalps'],
   'src/io/client/https.ts': ['node:.*'], // types only
   'src/io/driver/emitter.ts': ['eventemitter3'],
-  'src/io/sql/{postgres-client,postgres3-pool}.ts': ['postgres'],
+  'src/io/sql/postgres-client.ts': ['postgres'],
   'src/io/transport/stream/*.ts': ['p-retry'],
   'src/io/transport/websocket/node/*.ts': ['ws', 'node:.*'],
   'src/io/redis/*.ts': ['ioredis', 'node:.*'],

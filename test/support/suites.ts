@@ -55,6 +55,8 @@ export const ISOLATED_GROUP = ', isolated';
 export function groupOf(file: string): string {
   // A connection to a server that an earlier file left open can warn at any time, and these tests would count that.
   if (suiteOfFile(file) !== 'quick' && collectsWarnings(new URL(file, root))) return ISOLATED_GROUP;
+  // These load or fake drivers. Once another SQLite driver is loaded, `sqlite:` URLs no longer open `node:sqlite`.
+  if (/\/(sqlite-drivers?|driver-checks|cli\/transaction-commands)\.test/.test(file)) return ISOLATED_GROUP;
   // `openTestApp` takes over periodic timers. Leftover timers stop it from skipping idle time, so a one-second test
   // takes a minute.
   if (file.startsWith('test/tools/testing/app/')) return ', test apps';

@@ -2,11 +2,12 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { optionalPackages } from '../../scripts/entries.js';
 
-// Vite accepts a missing package only if it is a peer. Any other range than * blocks projects that have another
-// version.
-it('package.json lists each optional package as an optional peer dependency with version `*`', () => {
+// Vite accepts a missing package only if it is a peer. An upper bound would block projects that have a newer version.
+it('package.json lists each optional package as an optional peer dependency with a minimum version', () => {
   const { peerDependencies, peerDependenciesMeta } = JSON.parse(readFileSync('package.json', 'utf8'));
   expect(optionalPackages).toContain('yalps');
-  expect(peerDependencies).toEqual(Object.fromEntries(optionalPackages.map((name) => [name, '*'])));
+  expect(peerDependencies).toEqual(
+    Object.fromEntries(optionalPackages.map((name) => [name, expect.stringMatching(/^>=[\d.]+$/)])),
+  );
   for (const name of optionalPackages) expect(peerDependenciesMeta[name]).toEqual({ optional: true });
 });

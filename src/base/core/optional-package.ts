@@ -31,9 +31,8 @@ export function isNotInstalled(name: string, error: unknown): boolean {
 }
 
 /**
- * The cause to pass to {@link missingPackageError} if the installed version is too old. Versions are checked at run
- * time, because a version range in `peerDependencies` would also block installation in projects that do not use the
- * feature.
+ * The cause to pass to {@link missingPackageError} if the installed version is too old. Only npm enforces the
+ * ranges in `peerDependencies`; other package managers merely warn.
  */
 export function outdatedVersionError(name: string, version: string): Error {
   return new Error(`the installed version is older than ${version}; update it: npm install ${name}@latest`);

@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
 import type { WarnOnce } from '../../base/core/report.ts';
 import { Database, SHARED_OPTION_KEYS, type DatabaseOptions, type SqlDialect } from './database.ts';
-import { detectEscaper, warnIfOldPostgres } from './old-drivers.ts';
+import { checkMysqlConnection, checkPostgresVersion } from './driver-checks.ts';
 import {
   closeConnectionOf,
   connectOnce,
@@ -68,18 +68,15 @@ function destroySocket(client: object): void {
  * Creates a `Database` for PostgreSQL from a `pg` or `postgres` pool.
  *
  * @throws InvalidOptionError
+ * @throws QuorateError with code `missing-package` for a pool of `postgres` 3
  */
 export function postgresDatabase(pool: PgPool | PostgresPool, settings: DatabaseSettings = {}): Database {
   const inner = Object(pool) as DriverPool & Partial<PostgresPool>;
   const size = inner.options?.max;
   if (typeof inner.reserve === 'function') {
+    checkPostgresVersion(pool);
     const connect = postgresConnector(pool as PostgresPool);
-    const isOld = warnIfOldPostgres(pool);
-    return registerPool(
-      pool,
-      createDatabase('postgres', connect, settings),
-      isOld ? undefined : sharedPool(size, connect),
-    );
+    return registerPool(pool, createDatabase('postgres', connect, settings), sharedPool(size, connect));
   }
   checkMethod(pool, 'connect', 'a pool of pg, or what the package postgres returns');
   const connect = pgConnector(pool as PgPool);
@@ -150,7 +147,8 @@ const withNoChain = (text: string): string =>
  * Creates a `Database` for MariaDB or MySQL from a `mysql2/promise` or `mariadb` pool.
  *
  * MariaDB and MySQL may run with `autocommit` off, and with any `completion_type`. If the default engine is MyISAM,
- * Aria or MEMORY, quorate creates its tables in InnoDB.
+ * Aria or MEMORY, quorate creates its tables in InnoDB. Calls reject with code `missing-package` if the server has the
+ * mode `NO_BACKSLASH_ESCAPES`, and the version of `mysql2` ignores it.
  *
  * @throws InvalidOptionError
  */
@@ -169,14 +167,14 @@ export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}):
 function mysqlConnector(pool: MysqlPool, warnOnce: WarnOnce): Connect {
   return async () => {
     const connection = await pool.getConnection();
-    const escape = await detectEscaper(connection, warnOnce).catch((error: unknown) => {
+    await checkMysqlConnection(connection, warnOnce).catch((error: unknown) => {
       connection.destroy();
       throw error;
     });
     return {
       driver: connection,
       sessionId: () => (connection as { readonly threadId?: unknown }).threadId,
-      query: (text, values) => connection.query(withNoChain(text), escape(values)),
+      query: (text, values) => connection.query(withNoChain(text), values),
       release(isBroken) {
         if (!isBroken) return connection.release();
         const closing = connection.destroy();

@@ -124,8 +124,8 @@ export async function connectOnce(
 }
 
 /**
- * Closes the connection of a `postgres` query, for which there is no public API. Returns `false` on version 3, which
- * cannot.
+ * Closes the connection of a `postgres` query, for which there is no public API. Returns `false` if the query has
+ * no connection.
  */
 export function closeConnectionOf(query: unknown): boolean {
   const { connection } = Object(query) as { readonly connection?: { readonly destroy?: () => void } | null };

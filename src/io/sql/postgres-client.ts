@@ -1,5 +1,5 @@
 /**
- * The library's own PostgreSQL client, for users who pass a URL instead of a pool. It is built on version 3 or 4 of the
+ * The library's own PostgreSQL client, for users who pass a URL instead of a pool. It is built on the
  * package `postgres`, and reconnects after a failover.
  */
 import type postgres from 'postgres';
@@ -10,17 +10,17 @@ import { systemClock } from '../../base/core/system.ts';
 import { backOffMs, onAbort, sleep } from '../../base/waiting/index.ts';
 import type { ServerSettings } from '../client/settings.ts';
 import type { SqlConnection } from './database.ts';
+import { checkPostgresVersion } from './driver-checks.ts';
 import { isRefusedLogin } from './errors.ts';
 import { listenerOf, type Listen } from './listen.ts';
-import { isPostgres3 } from './old-drivers.ts';
 import { closeConnectionOf, sessionIdOf } from './pools.ts';
+import { LOCAL_TIME_TYPES } from './postgres-dates.ts';
 import { isReadOnly, isUnconfirmedNotice, unconfirmedError } from './postgres-errors.ts';
 import { isForeignParameter, splitHosts } from './postgres-url.ts';
-import { Postgres3Pool } from './postgres3-pool.ts';
 import { Preparer, withoutPreparing, type Unsafe } from './prepared.ts';
 import type { Row } from './query.ts';
 import { securityWarningOf } from './url-security.ts';
-import { parametersOf, readUrlTls, withoutParameters, type SecuredUrl } from './url-tls.ts';
+import { readUrlTls, withoutParameters, type SecuredUrl } from './url-tls.ts';
 
 /** The package `postgres`. */
 export type Postgres = typeof postgres;
@@ -33,11 +33,6 @@ const TEXT = 25;
 const BYTEA = 17;
 const UNKNOWN = 705;
 
-/**
- * URL parameters that the `postgres` package understands only since version 4. Version 3 would send them to the server.
- */
-const SINCE_VERSION_4 = /^(channel_binding|query_timeout|host|port|user|password|dbname)$/;
-
 /** Options of {@link PostgresClient}. */
 export interface PostgresClientOptions extends ServerSettings {
   readonly url: string;
@@ -49,13 +44,17 @@ export interface PostgresClientOptions extends ServerSettings {
  * Imports the optional package `postgres`.
  *
  * @param call - the name of the public function, for the error message
+ * @throws QuorateError with code `missing-package`, also if the version is too old
  */
 export async function loadPostgres(call: string): Promise<Postgres> {
+  let driver: Postgres;
   try {
-    return requireInstalled(await import('postgres')).default;
+    driver = requireInstalled(await import('postgres')).default;
   } catch (cause) {
     throw missingPackageError('postgres', call, cause);
   }
+  checkPostgresVersion(driver({ max: 1 })); // only a client shows the version; an unused client never connects
+  return driver;
 }
 
 /**
@@ -71,11 +70,8 @@ export class PostgresClient {
   readonly #options: PostgresClientOptions;
   readonly #maxConnections: number;
   readonly #target: SecuredUrl;
-  /** Replaces `reserve()` in version 3 of the package. */
-  readonly #version3Pool: Postgres3Pool | undefined;
   readonly #preparer = new Preparer();
   #sql: postgres.Sql;
-  #arrayTypes: Promise<postgres.Sql['options']> | undefined;
   #replacements = 0;
   /** The backoff after the latest failed connection attempt. Each failure creates a new object. */
   #backoff: { readonly ms: number } | undefined;
@@ -88,17 +84,12 @@ export class PostgresClient {
     this.#options = options;
     this.#maxConnections = max;
     this.#target = readUrlTls(options.url, options.tls);
-    // The version can be detected only on a client. This client is never used, so it never connects.
-    if (isPostgres3(postgres({ max: 1 })))
-      this.#version3Pool = new Postgres3Pool(max, (onclose) =>
-        this.#connect({ max: 1, max_lifetime: null, idle_timeout: 0, onclose }),
-      );
     this.#sql = this.#connect();
   }
 
   /** Describes the security parameters of the URL that the connections do not enforce. */
   get securityWarning(): string | undefined {
-    return securityWarningOf(this.#options.url, this.#target.ssl, this.#version3Pool === undefined);
+    return securityWarningOf(this.#options.url, this.#target.ssl, true);
   }
 
   /** Runs one statement on any connection. */
@@ -128,7 +119,6 @@ export class PostgresClient {
    * @param infersTypes - whether the server also infers the types of string values, as user statements expect
    */
   async reserve(infersTypes = false): Promise<SqlConnection> {
-    if (this.#version3Pool !== undefined) return this.#reserveFrom(this.#version3Pool, infersTypes);
     const sql = this.#sql;
     const connection = await this.#withFreshLogin(() => sql.reserve());
     let lastQuery: PromiseLike<readonly Row[]> | undefined;
@@ -150,7 +140,7 @@ export class PostgresClient {
 
   async close(): Promise<void> {
     this.#isOpen = false;
-    await Promise.all([this.#sql.end({ timeout: 0 }), this.#version3Pool?.close()]).catch(this.#options.report);
+    await this.#sql.end({ timeout: 0 }).catch(this.#options.report);
   }
 
   /**
@@ -169,46 +159,6 @@ export class PostgresClient {
     }
   }
 
-  async #reserveFrom(pool: Postgres3Pool, infersTypes: boolean): Promise<SqlConnection> {
-    const types = infersTypes && (await this.#fetchArrayTypes());
-    const client = await pool.acquire();
-    const { sql } = client;
-    if (types) {
-      Object.assign(sql.options.parsers, types.parsers);
-      Object.assign(sql.options.serializers, types.serializers);
-    }
-    let lastQuery: unknown;
-    const unsafe: Unsafe<readonly Row[]> = (...args) => (lastQuery = sql.unsafe(...args));
-    return {
-      driver: withoutPreparing(sql),
-      sessionId: () => sessionIdOf(lastQuery),
-      query: async (text, values) => {
-        if (client.isLost) throw new Error('Connection closed');
-        return this.#awaitRows(sql, this.#preparer.query(unsafe, text, withTypes(sql, values, infersTypes)));
-      },
-      release: (isBroken) => pool.release(client, isBroken),
-    };
-  }
-
-  /**
-   * Fetches the array types once instead of per connection: version 3 has an unhandled rejection if a connection closes
-   * during that query.
-   */
-  #fetchArrayTypes(): Promise<postgres.Sql['options']> {
-    const fetch = async (sql: postgres.Sql): Promise<postgres.Sql['options']> => {
-      try {
-        await sql`SELECT 1`;
-        return sql.options;
-      } catch (error) {
-        this.#arrayTypes = undefined;
-        throw error;
-      } finally {
-        await sql.end({ timeout: 0 });
-      }
-    };
-    return (this.#arrayTypes ??= fetch(this.#connect({ max: 1, fetch_types: true, prepare: false })));
-  }
-
   async #awaitRows(sql: postgres.Sql, query: PromiseLike<readonly Row[]>): Promise<readonly Row[]> {
     const unconfirmed = this.#unconfirmedCommits;
     try {
@@ -222,16 +172,13 @@ export class PostgresClient {
     }
   }
 
-  #connect(overrides: object = {}): postgres.Sql {
+  #connect(): postgres.Sql {
     const { callTimeoutMs, random } = this.#options;
     const { url, ssl } = this.#target;
-    const isVersion3 = this.#version3Pool !== undefined;
-    const isRemoved = (name: string): boolean => isForeignParameter(name) || (isVersion3 && SINCE_VERSION_4.test(name));
-    const { before, hosts, after } = splitHosts(withoutParameters(url, isRemoved));
+    const { before, hosts, after } = splitHosts(withoutParameters(url, isForeignParameter));
     // Rotate, so that a dead host is not always first.
     hosts.push(...hosts.splice(0, this.#replacements % hosts.length));
-    const list = hosts.join() || (isVersion3 && parametersOf(url).has('host') ? 'localhost' : '');
-    return this.#postgres(`${before}${list}${after}`, {
+    return this.#postgres(`${before}${hosts.join()}${after}`, {
       max: this.#maxConnections,
       onclose: () => void (this.isConnected = false),
       onnotice: (notice) => void (isUnconfirmedNotice(notice) && this.#unconfirmedCommits++),
@@ -239,10 +186,9 @@ export class PostgresClient {
       backoff: (retries) => (this.#backoff = { ms: backOffMs(RECONNECT_BACKOFF, retries + 1, random) }).ms / 1000,
       prepare: this.#options.prepares === true, // `unsafe` still prepares only when it is asked to
       fetch_types: false,
+      types: LOCAL_TIME_TYPES,
       ...(hosts.length > 1 && { target_session_attrs: 'primary' }),
       ...(ssl !== undefined && { ssl }),
-      ...(isVersion3 && optionsOfVersion3(this.#target)),
-      ...overrides,
     });
   }
 
@@ -257,22 +203,6 @@ export class PostgresClient {
     void old.end({ timeout: this.#options.callTimeoutMs / 1000 }).catch(this.#options.report);
     this.onReplaced();
   }
-}
-
-/** Extracts the options that version 4 reads from the URL but version 3 does not. */
-function optionsOfVersion3({ url, ssl }: SecuredUrl): object {
-  const { host, port, user, password, dbname } = Object.fromEntries(parametersOf(url));
-  const { hosts } = splitHosts(url);
-  // Version 3 would check the certificate of an IP address against the name localhost.
-  const name = host ?? hosts[0]!.replace(/:\d+$/, '');
-  return {
-    host: hosts.length === 1 && /^%2f/i.test(name) ? decodeURIComponent(name) : host, // a socket folder
-    port,
-    user,
-    password,
-    database: dbname,
-    ...(typeof ssl === 'object' && hosts.length === 1 && { ssl: { ...ssl, host: name } }),
-  };
 }
 
 /** Gives string and byte values explicit types. The server infers the types of other values, such as numbers. */

@@ -13,8 +13,8 @@ type AppliedTls =
   | false
   | undefined;
 
-/** Parameters of libpq that only version 4 of the package `postgres` enforces. */
-const NEEDS_POSTGRES_4 = /^(channel_binding=require|require_auth=.+)$/;
+/** Parameters of libpq that only the package `postgres` enforces. */
+const NEEDS_POSTGRES_PACKAGE = /^(channel_binding=require|require_auth=.+)$/;
 /** Parameters of libpq that no driver enforces. */
 const NEVER_ENFORCED = /^(gssencmode=require|(requirepeer|sslcrl|sslcrldir)=.+)$/;
 
@@ -24,11 +24,11 @@ export function withoutVerificationFlags(url: string): string {
 }
 
 /** Describes the checks that a URL asks for and does not get, if any. The text contains no value from the URL. */
-export function securityWarningOf(url: string, ssl: AppliedTls, isPostgres4 = false): string | undefined {
+export function securityWarningOf(url: string, ssl: AppliedTls, isPostgresPackage = false): string | undefined {
   const problems = [...parametersOf(url)].map(([name, value]) => {
     const ignored = `the driver does not enforce ${name} in the database URL; replace it with tls=true or ca-file=FILE`;
     if (NEVER_ENFORCED.test(`${name}=${value}`)) return ignored;
-    return !isPostgres4 && NEEDS_POSTGRES_4.test(`${name}=${value}`) && `${ignored}, or install postgres@4`;
+    return !isPostgresPackage && NEEDS_POSTGRES_PACKAGE.test(`${name}=${value}`) && `${ignored}, or install postgres@4`;
   });
   return [skippedVerification(url, ssl), ...problems].filter(Boolean).join('; also, ') || undefined;
 }

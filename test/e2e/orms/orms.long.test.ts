@@ -257,12 +257,8 @@ onEachDatabase(
     });
 
     if (fixture.dialect === 'postgres') {
-      it.each([
-        ['postgres', 0],
-        ['postgres-3.4', 1],
-      ])("`connectionOf` exposes the transaction's %s connection, with %d warnings", async (name, times) => {
-        const warnings = catchWarnings();
-        const sql = ((await import(name)) as typeof import('postgres')).default(fixture.address);
+      it("`connectionOf` exposes the transaction's postgres connection", async () => {
+        const sql = (await import('postgres')).default(fixture.address);
         onTestFinished(() => sql.end());
         const database = postgresDatabase(sql);
         const { late } = await database.transaction(async (query) => {
@@ -272,7 +268,7 @@ onEachDatabase(
           return { late: own`DELETE FROM accounts` };
         });
         await expect(async () => await late).rejects.toMatchObject({ code: 'transaction-over' });
-        expect([await money(), warnings.length]).toEqual([[6, 101], times]);
+        expect(await money()).toEqual([6, 101]);
       });
       return;
     }
@@ -293,14 +289,21 @@ onEachDatabase(
       expect(await money()).toEqual([100, 100]);
     });
 
-    it.each(['mysql2', 'mysql2-3.14'])('%s stores strings unchanged under NO_BACKSLASH_ESCAPES', async (name) => {
-      catchWarnings();
-      const { createPool } = (await import(`${name}/promise`)) as typeof import('mysql2/promise');
+    async function addWithoutBackslashEscapes(driver: string): Promise<void> {
+      const { createPool } = (await import(`${driver}/promise`)) as typeof import('mysql2/promise');
       const pool = createPool(fixture.address);
       onTestFinished(() => pool.end());
       pool.pool.on('connection', (connection) => connection.query("SET sql_mode = 'NO_BACKSLASH_ESCAPES'"));
       await mysqlDatabase(pool).transaction((query) => outbox.add(query, { key: SPECIAL_CHARS, body: 1 }));
+    }
+
+    it('mysql2 stores strings unchanged under NO_BACKSLASH_ESCAPES', async () => {
+      await addWithoutBackslashEscapes('mysql2');
       expect(await keys()).toEqual([SPECIAL_CHARS]);
+    });
+
+    it('mysql2 3.14 is refused under NO_BACKSLASH_ESCAPES', async () => {
+      await expect(addWithoutBackslashEscapes('mysql2-3.14')).rejects.toMatchObject({ code: 'missing-package' });
     });
   },
   availableServers,

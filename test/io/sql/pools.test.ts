@@ -3,12 +3,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { mysqlDatabase, postgresDatabase } from '../../../src/io/sql/drivers.ts';
 import { listenerOf } from '../../../src/io/sql/listen.ts';
 import { connectionOf } from '../../../src/io/sql/orm-connection.ts';
-import { muteWarnings } from './statement-cases.ts';
 import { fail, mockDatabase } from './mock-database.ts';
 import { borrowConnections } from '../../../src/io/sql/table-access.ts';
-import { resetWarnings } from '../../../src/base/core/report.ts';
-import { detectEscaper } from '../../../src/io/sql/old-drivers.ts';
-import { catchWarnings } from '../../support/warnings.ts';
 import { knownPoolOf, poolOf, registerPool, sharedPool } from '../../../src/io/sql/pools.ts';
 
 describe('pg pool', () => {
@@ -100,16 +96,6 @@ describe('mysql2 pool', () => {
     expect(query).toHaveBeenLastCalledWith('ROLLBACK AND NO CHAIN NO RELEASE', []);
   });
 
-  it('doubles quotes under NO_BACKSLASH_ESCAPES, including in arrays and on connection reuse', async () => {
-    muteWarnings();
-    const { database, query } = open(2);
-    for (let use = 0; use < 2; use++) {
-      await database.borrow((run) => run('SELECT', ["a'b'c", ['\\', '\n', '"']]));
-      const values = query.mock.lastCall![1].flat() as { toSqlString(): string }[];
-      expect(values.map((value) => value.toSqlString())).toEqual(["'a''b''c'", "'\\'", "'\n'", `'"'`]);
-    }
-  });
-
   it('leaves escaping to the driver when backslash escapes are enabled', async () => {
     const { database, query } = open(1);
     await database.borrow((run) => run('SELECT', ["\\'"]));
@@ -187,28 +173,6 @@ it('`borrowConnections` delegates `listen` to the underlying pool', async () => 
   const pool = { reserve: vi.fn(), listen: vi.fn() };
   await borrowConnections(postgresDatabase(pool)).listen!('jobs', vi.fn(), vi.fn());
   expect(pool.listen).toHaveBeenCalledOnce();
-});
-
-describe('old and unsuitable drivers', () => {
-  const escaperFor = (row: object) => detectEscaper({ query: () => [[row], []], connection: {} });
-
-  it.each<[string, () => unknown, string[]]>([
-    ['an old postgres', () => postgresDatabase({ reserve() {}, file() {} } as never), ['old-driver']],
-    ['a new postgres', () => postgresDatabase({ reserve() {}, file() {}, identifier() {} } as never), []],
-    ['rowsAsArray', () => escaperFor([1]), ['unreadable-rows']],
-    ['nestTables', () => escaperFor({ '': { length: 1 } }), ['unreadable-rows']],
-  ])('emits the expected warnings for %s', async (_, open, codes) => {
-    resetWarnings();
-    const warnings = catchWarnings();
-    await open();
-    expect(warnings.map(({ code }) => code)).toEqual(codes);
-  });
-
-  it('leaves values that need no escaping unchanged', async () => {
-    catchWarnings();
-    const values = [1, null, 'plain', Buffer.from("'")];
-    expect((await escaperFor({ length: 2 }))(values)).toEqual(values);
-  });
 });
 
 it.each(['pg', 'mysql2'])(

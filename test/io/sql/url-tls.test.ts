@@ -151,7 +151,7 @@ it.each([
   ['requirepeer', false],
   ['sslcrl', false],
   ['sslcrldir', false],
-])('a security warning names %s (enforced by postgres@4: %s)', (name, isEnforced) => {
+])('a security warning names %s (enforced by the package postgres: %s)', (name, isEnforced) => {
   const url = urlOf('postgres', `${name}=require`);
   expect(securityWarningOf(url, undefined)).toContain(name);
   expect(securityWarningOf(url, undefined, true) === undefined).toBe(isEnforced);

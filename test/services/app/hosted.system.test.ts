@@ -26,10 +26,9 @@ afterAll(() => files[Symbol.asyncDispose]());
 /** Loads a bundle with only one driver, from a folder without node_modules. */
 async function bundleWith(driver: string): Promise<void> {
   const outfile = await files.write(`${driver}.cjs`, '');
-  const external = ['postgres', 'pg', 'mysql2', 'ioredis', 'libsql'].filter((name) => !driver.startsWith(name));
-  const alias = driver === 'postgres3' ? { postgres: driver } : {};
+  const external = ['postgres', 'pg', 'mysql2', 'ioredis', 'libsql'].filter((name) => name !== driver);
   const entryPoints = ['test/services/app/hosted-program.ts'];
-  await build({ entryPoints, bundle: true, platform: 'node', outfile, external, alias, logLevel: 'error' });
+  await build({ entryPoints, bundle: true, platform: 'node', outfile, external, logLevel: 'error' });
   program = createRequire(import.meta.url)(outfile) as typeof Program;
 }
 
@@ -88,7 +87,7 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
     expect(emitWarning.mock.calls).toMatchObject([[expect.any(String), { code: 'unsafe-setting' }]]);
   });
 
-  describe.each(['postgres', 'postgres3', 'pg'])('with %s', (driver) => {
+  describe.each(['postgres', 'pg'])('with %s', (driver) => {
     beforeAll(() => bundleWith(driver));
 
     it.each([

@@ -1,4 +1,4 @@
-/** Runs tests with other versions of servers, drivers and Node.js, which it installs in a temporary folder. */
+/** Runs tests with other versions of servers and drivers, which it installs in a temporary folder. */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -31,20 +31,13 @@ const server = (spec: string) => (folder: string) => {
 const debian = (suite: string, packages: string) => (folder: string) =>
   firstInPath(unpackFromSuite(folder, suite, packages.split(' ')).join(delimiter));
 
-const driver =
-  (spec: string, name: string, replaced = name) =>
-  (folder: string) => {
-    run('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', spec]);
-    return replacing(replaced, pathToFileURL(createRequire(join(folder, 'index.js')).resolve(name)).href);
-  };
-
-const node = (spec: string) => () => {
-  const args = ['-y', '-p', spec, 'node', '-p', 'path.dirname(process.execPath)'];
-  return firstInPath(execFileSync('npx', args, { encoding: 'utf8' }).trim());
+const driver = (spec: string, name: string) => (folder: string) => {
+  run('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', spec]);
+  return replacing(name, pathToFileURL(createRequire(join(folder, 'index.js')).resolve(name)).href);
 };
 
 const APP = 'test/services/app/servers.';
-const SQLITE_APP = testFiles('test/services/app').filter((file) => /sqlite|app\/open\.test/.test(file));
+const SQLITE = ['io/sql/sqlite-drivers.'];
 const conformance = (engine: string) =>
   ['jobs', 'stream', 'coordination'].map((part) => `${part}/${engine}/conformance.`);
 const SQL = [...conformance('sql'), 'io/sql/on-servers.', 'transaction/on-servers.'];
@@ -58,10 +51,8 @@ const ETCD = ['coordination/etcd/', 'etcd-server/twin.', 'etcd-gateway/twin.'];
 const MARIADB =
   'mariadb-server-core mariadb-client-core libc6 libstdc++6 libgcc-s1 libaio1t64 libssl3t64 liburing2 libnuma1';
 
-/** `pg` 7 is missing because it cannot connect on Node.js 20. Valkey's package has a `redis-server`. */
+/** The drivers are from the oldest releases that `peerDependencies` allows. Valkey's package has a `redis-server`. */
 const VERSIONS: Readonly<Record<string, Version>> = {
-  'postgres-3': { install: () => replacing('postgres', import.meta.resolve('postgres3')), tests: [APP] },
-  'node-24': { install: node('node@24.24.0'), tests: SQLITE_APP },
   'postgresql-18': { install: server('postgresql=18'), tests: [...SQL, APP], env: { TEST_DATABASES: 'postgres' } },
   'mysql-9': {
     install: server('mysql-server=9'),
@@ -79,14 +70,11 @@ const VERSIONS: Readonly<Record<string, Version>> = {
     tests: [...SQL, 'stream/sql/transactions.'],
     env: { TEST_DATABASES: 'mariadb' },
   },
-  'mysql2-2': { install: driver('mysql2@2.3.3', 'mysql2/promise'), tests: SQL, env: { TEST_DATABASES: 'mariadb' } },
+  'postgres-4.0': { install: driver('postgres@4.0.0', 'postgres'), tests: [APP, 'app/postgres-dates.'] },
+  'mysql2-3.0': { install: driver('mysql2@3.0.0', 'mysql2/promise'), tests: SQL, env: { TEST_DATABASES: 'mariadb' } },
   'ioredis-5': { install: driver('ioredis@5.11.1', 'ioredis'), tests: REDIS },
-  'libsql-0.4': { install: driver('libsql@0.4.7', 'libsql'), tests: ['on-sqlite.test', 'app/open.test'] },
-  // Stands in for libsql, which the tests import and which has the same API.
-  'better-sqlite3': {
-    install: driver('better-sqlite3@12.11.1', 'better-sqlite3', 'libsql'),
-    tests: ['on-sqlite.test', 'app/open.test'],
-  },
+  'libsql-0.4': { install: driver('libsql@0.4.7', 'libsql'), tests: SQLITE },
+  'better-sqlite3-12': { install: driver('better-sqlite3@12.11.1', 'better-sqlite3'), tests: SQLITE },
 };
 
 function testVersion(name: string, only?: readonly string[]): boolean {

@@ -30,7 +30,7 @@ describe.runIf(isInstalled('postgres'))('a PostgreSQL store with role-specific s
     expect(grant.validUntil).toBeGreaterThan(validUntil);
   });
 
-  it('reads values under `bytea_output = escape` with a hex-only driver such as postgres 3', async () => {
+  it('reads values under `bytea_output = escape` with a hex-only driver', async () => {
     const { url, ...options } = await createRole('escaped', 'SET bytea_output = escape');
     const client = new pg.Client(url);
     client.setTypeParser(pg.types.builtins.BYTEA, (text: string) => Buffer.from(text.slice(2), 'hex'));
