@@ -62,8 +62,7 @@ export function queryPg(pool: object, client: PgClient, text: string, values: un
  * processes behind a pooler.
  */
 function nameOf(client: PgClient, text: string): string | undefined {
-  if (!namesByClient.has(client)) namesByClient.set(client, new Map());
-  const names = namesByClient.get(client)!;
+  const names = namesByClient.getOrInsertComputed(client, () => new Map());
   if (!names.has(text) && names.size < MAX_PREPARED)
     names.set(text, `quorate_${crc32(encoder.encode(text))}_${text.length}`);
   return names.get(text);

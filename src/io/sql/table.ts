@@ -193,8 +193,7 @@ const MAX_REASON_LENGTH = 1000;
 
 /** Replaces characters that cannot be stored: PostgreSQL rejects NUL, and no database keeps a lone UTF-16 surrogate. */
 function toStorable(text: string): string {
-  if (/^[\x01-\x7f]*$/.test(text)) return text; // fast path for ASCII
-  return text.replaceAll('\0', '\ufffd').replace(/\p{Surrogate}/gu, '\ufffd');
+  return text.replaceAll('\0', '\ufffd').toWellFormed();
 }
 
 /**

@@ -29,7 +29,7 @@ export class Sql {
     const write = (value: Value): string => {
       if (typeof value === 'string')
         return dialect === 'mysql' && !PRINTABLE_ASCII.test(value)
-          ? `X'${hexOf(value)}'`
+          ? `X'${encoder.encode(value).toHex()}'`
           : `$${parameters.push(value)}`;
       if (value === null) return 'NULL';
       if (typeof value === 'number') return value < 0 ? `(${value})` : `${value}`;
@@ -63,18 +63,6 @@ export function toBatches<Item>(items: readonly Item[]): (readonly Item[])[] {
 }
 
 const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
-
-const DIGITS = /* @__PURE__ */ encoder.encode('0123456789abcdef');
-
-function hexOf(text: string): string {
-  const bytes = encoder.encode(text);
-  const digits = new Uint8Array(2 * bytes.length);
-  for (let index = 0; index < bytes.length; index++) {
-    digits[2 * index] = DIGITS[bytes[index]! >> 4]!;
-    digits[2 * index + 1] = DIGITS[bytes[index]! & 15]!;
-  }
-  return decoder.decode(digits);
-}
 
 /** Reads a text column, which MySQL returns as bytes. */
 export function textOf(value: unknown): string {

@@ -163,8 +163,10 @@ export class SqlStoreEngine implements StoreEngine {
   }
 
   #beginRollbackCheck({ qualifier }: StoreTables): (revision: bigint) => bigint {
-    const detector = this.#rollbacks.get(qualifier) ?? new RollbackDetector('the database', this.#report, WRITES_LOST);
-    this.#rollbacks.set(qualifier, detector);
+    const detector = this.#rollbacks.getOrInsertComputed(
+      qualifier,
+      () => new RollbackDetector('the database', this.#report, WRITES_LOST),
+    );
     return detector.beginCheck();
   }
 

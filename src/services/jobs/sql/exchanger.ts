@@ -83,8 +83,7 @@ export class Exchanger {
   }
 
   #hintsOf(queue: string): ClaimHints {
-    if (!this.#hints.has(queue)) this.#hints.set(queue, new ClaimHints(this.#access.database.clock));
-    return this.#hints.get(queue)!;
+    return this.#hints.getOrInsertComputed(queue, () => new ClaimHints(this.#access.database.clock));
   }
 
   /** Applies the settlements that need only one statement, and returns the paths of their jobs. */

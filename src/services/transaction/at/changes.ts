@@ -68,10 +68,9 @@ function netEffect(changes: readonly Change[]): { readonly removed: RowImage[]; 
     for (const side of ['old', 'new'] as const) {
       const image = change[side];
       if (image === null) continue;
-      const entry = counts.get(image.row) ?? { count: 0 };
+      const entry = counts.getOrInsert(image.row, { count: 0 });
       entry.count += side === 'old' ? -1 : 1;
       entry[side] = image;
-      counts.set(image.row, entry);
     }
   }
   const entries = [...counts.values()];

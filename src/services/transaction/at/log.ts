@@ -33,8 +33,8 @@ export async function readLog(dialect: Dialect, query: Query, names: BranchNames
   const tables = new Map<string, TableLog>();
   for (const row of await statement(dialect.name, select)(query, names.transaction, names.branch)) {
     const text = String(row['table_name']);
-    if (!tables.has(text)) tables.set(text, { name: parseName(dialect.name, text), seqs: [] });
-    tables.get(text)!.seqs.push(String(row['seq']));
+    const table = tables.getOrInsertComputed(text, () => ({ name: parseName(dialect.name, text), seqs: [] }));
+    table.seqs.push(String(row['seq']));
   }
   return [...tables.values()];
 }

@@ -84,9 +84,7 @@ export class StepErrorCodec {
    * steps threw in this process.
    */
   static of(definition: AnySaga): StepErrorCodec {
-    const codec = codecs.get(definition) ?? new StepErrorCodec(definition);
-    codecs.set(definition, codec);
-    return codec;
+    return codecs.getOrInsertComputed(definition, () => new StepErrorCodec(definition));
   }
 
   private constructor({ options }: AnySaga) {

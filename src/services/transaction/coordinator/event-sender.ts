@@ -182,8 +182,7 @@ class AppendPlan {
 
   /** The records of one queue, the unread count, and the call of `step.event` that the next event would end. */
   #statusOf(name: string) {
-    const queue = this.#queues.get(name) ?? [];
-    this.#queues.set(name, queue);
+    const queue = this.#queues.getOrInsert(name, []);
     const unread = queue.slice(this.#history.lastSlotOf(name)).filter(({ result }) => result !== undefined).length;
     const waits = this.#waits.filter(
       (wait) => !wait.events && wait.name === name && !queue.some((queued) => timesOut(queued, wait.untilAgeMs)),

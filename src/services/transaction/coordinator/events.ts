@@ -34,8 +34,7 @@ export function parseEventQueues(records: readonly StepRecord[]): Map<string, St
     const event = JSON.parse(record.value) as StoredEvent;
     const { slot = 1 } = event;
     const name = record.name.slice(EVENT.length, slot === 1 ? undefined : record.name.lastIndexOf(' '));
-    if (!queues.has(name)) queues.set(name, []);
-    queues.get(name)![slot - 1] = event;
+    queues.getOrInsert(name, [])[slot - 1] = event;
   }
   for (const queue of queues.values()) {
     // If the closing marker took the slot of a batch's first event, the rest of that batch was written but refused, so

@@ -111,8 +111,7 @@ export class SagaInbox {
   }
 
   take(events: readonly EventRef[]): void {
-    for (const [name, slot] of events)
-      this.#takenSlots.set(name, (this.#takenSlots.get(name) ?? new Set<number>()).add(slot));
+    for (const [name, slot] of events) this.#takenSlots.getOrInsert(name, new Set()).add(slot);
   }
 
   /** Returns taken events in the form that the saga function receives. */

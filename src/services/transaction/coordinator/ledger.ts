@@ -283,8 +283,7 @@ export class SagaLedger {
     // transaction was aborted meanwhile.
     const includesState = this.#state === 'open' || (this.#mustWriteState && !hasEnded(this.#state));
     const state = includesState ? { state: this.#state } : {};
-    // On Node.js 20, adding properties after a leading spread is several times slower than this.
-    const change = Object.assign({}, state, requested, steps.length > 0 ? { steps } : {});
+    const change = { ...state, ...requested, ...(steps.length > 0 && { steps }) };
     this.#mustWriteState = false;
     try {
       if (this.#openStep !== null) return await this.#closeStep(this.#openStep, change);

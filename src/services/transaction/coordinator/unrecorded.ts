@@ -22,7 +22,7 @@ export async function unrecordedSteps(
     found.push(...(await readUnfinishedSteps(fence, id)));
   if (store !== null && isLocal(store)) found.push(...(await readUnfinishedSteps(new BranchFence(store.database), id)));
   const known = new Set([...uncalledLabels, ...steps.map(({ label }) => label)]);
-  return [...new Set(found)].filter((label) => !known.has(label));
+  return [...new Set(found).difference(known)];
 }
 
 async function readUnfinishedSteps(fence: BranchFence, id: string): Promise<string[]> {

@@ -64,8 +64,7 @@ export class ResultWaiters {
         resolve: (value) => end(() => resolve(value)),
         reject: (error) => end(() => reject(error)),
       };
-      const all = this.#waiters.get(id) ?? new Set();
-      this.#waiters.set(id, all.add(waiter));
+      this.#waiters.getOrInsertComputed(id, () => new Set()).add(waiter);
       this.#size++;
       if (signal?.aborted === true) waiter.reject(signal.reason);
       if (this.#closeError !== null) waiter.reject(this.#closeError);

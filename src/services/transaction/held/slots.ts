@@ -34,8 +34,7 @@ export class HeldSlots {
 
   /** Returns the shared instance for a clock: one per process or simulation. */
   static of(clock: Clock): HeldSlots {
-    if (!instances.has(clock)) instances.set(clock, new HeldSlots(clock));
-    return instances.get(clock)!;
+    return instances.getOrInsertComputed(clock, () => new HeldSlots(clock));
   }
 
   /**

@@ -384,7 +384,7 @@ function startsWithNone(prefixes: readonly string[], firstParameter: number): st
   const byLength = new Map<number, string[]>();
   for (const [index, prefix] of prefixes.entries()) {
     const { length } = Array.from(prefix); // SQL counts code points
-    byLength.set(length, [...(byLength.get(length) ?? []), `$${firstParameter + index}`]);
+    byLength.getOrInsert(length, []).push(`$${firstParameter + index}`);
   }
   return Array.from(byLength, ([length, list]) => ` AND SUBSTR(body, 1, ${length}) NOT IN (${list.join(', ')})`).join(
     '',

@@ -86,8 +86,7 @@ const localRelays = /* @__PURE__ */ sharedWeakMap<Database, Set<LocalRelay>>('lo
  * @throws QuorateError with code `relay-conflict`
  */
 export function checkLocalRelays(database: Database, relay: LocalRelay): Set<LocalRelay> {
-  const relays = localRelays.get(database) ?? new Set();
-  localRelays.set(database, relays);
+  const relays = localRelays.getOrInsertComputed(database, () => new Set());
   const { name } = relay.target;
   for (const { table, target } of relays) {
     if (table !== relay.table || name === undefined || target.name === undefined) continue;

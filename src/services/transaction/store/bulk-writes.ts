@@ -191,8 +191,7 @@ export class BulkWrites {
     const groups = new Map<string, Map<string, RowChange>>();
     for (const [id, change] of changes) {
       const setClause = assignments(this.#dialect, change, () => '?').join();
-      if (setClause !== '')
-        groups.set(setClause, (groups.get(setClause) ?? new Map<string, RowChange>()).set(id, change));
+      if (setClause !== '') groups.getOrInsertComputed(setClause, () => new Map()).set(id, change);
     }
     return groups.values();
   }

@@ -19,8 +19,8 @@ export function wakeByNotify(store: TransactionStore, database: Database, table:
   const pool = poolOf(database);
   const listen = appListen ?? listenerOf(pool, database.clock);
   if (listen === undefined) return;
-  if (!notifiers.has(pool)) notifiers.set(pool, new WakeNotifier({ database, listen }, 'quorate_sagas'));
-  wakeChannels.set(store, tableChannel(notifiers.get(pool)!, table));
+  const notifier = notifiers.getOrInsertComputed(pool, () => new WakeNotifier({ database, listen }, 'quorate_sagas'));
+  wakeChannels.set(store, tableChannel(notifier, table));
 }
 
 /**

@@ -280,8 +280,7 @@ export class TransactionCounter {
 
   add(transaction: CountedFields, ageMs: number, dueInMs: number): void {
     const { name, problem } = transaction;
-    const count = this.#byName.get(name) ?? { name, open: 0, stuck: 0, oldestMs: 0, overdueMs: 0 };
-    this.#byName.set(name, count);
+    const count = this.#byName.getOrInsert(name, { name, open: 0, stuck: 0, oldestMs: 0, overdueMs: 0 });
     count.open++;
     if (problem !== null) count.stuck++;
     if (isWaiting(transaction, dueInMs)) count.waiting = (count.waiting ?? 0) + 1;

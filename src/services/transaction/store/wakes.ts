@@ -31,8 +31,7 @@ export const wakeChannels = /* @__PURE__ */ sharedWeakMap<TransactionStore, Wake
 
 /** Returns a store's channel. The default reaches the coordinators that use the same store object. */
 export function wakeChannelOf(store: TransactionStore): WakeChannel {
-  if (!wakeChannels.has(store)) wakeChannels.set(store, localChannel());
-  return wakeChannels.get(store)!;
+  return wakeChannels.getOrInsertComputed(store, () => localChannel());
 }
 
 /** How long closing waits for the last wakes to be sent. */

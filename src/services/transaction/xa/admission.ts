@@ -63,8 +63,7 @@ export class Admission {
   /** Returns the instance that all branches of a pool share. */
   static of(database: Database): Admission {
     const pool = poolOf(database);
-    if (!instances.has(pool)) instances.set(pool, new Admission(database));
-    return instances.get(pool)!;
+    return instances.getOrInsertComputed(pool, () => new Admission(database));
   }
 
   /**

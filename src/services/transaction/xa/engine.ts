@@ -52,7 +52,7 @@ export interface XaEngine {
 
 /** Percent-encodes quotes, colons and other unsafe characters, keeping the name readable. @throws InvalidOptionError */
 export function encode(option: string, name: string): string {
-  if (/\p{Surrogate}/u.test(name)) throw new InvalidOptionError(option, name, 'a string without lone surrogates');
+  if (!name.isWellFormed()) throw new InvalidOptionError(option, name, 'a string without lone surrogates');
   return name.replace(/[^ -~]|[%':\\]/gu, (character) => (character === "'" ? '%27' : encodeURIComponent(character)));
 }
 

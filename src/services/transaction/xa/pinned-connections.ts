@@ -57,8 +57,7 @@ export class PinnedConnections {
 
   /** Returns the instance that all branches of a database share. */
   static of(database: Database): PinnedConnections {
-    if (!instances.has(database)) instances.set(database, new PinnedConnections(database));
-    return instances.get(database)!;
+    return instances.getOrInsertComputed(database, () => new PinnedConnections(database));
   }
 
   /**

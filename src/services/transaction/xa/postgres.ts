@@ -26,12 +26,12 @@ const NAME_PATTERN = /^quorate:([\w-]+|~[A-Za-z\d+/]{22}):([^:]+):([^:]+)$/;
 /** Shortens a UUID by 13 bytes, as `~` and base64. Returns any other name unchanged. */
 function packUuid(name: string): string {
   if (!/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(name)) return name;
-  return `~${btoa(name.replace(/-?(\w\w)/g, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)))).slice(0, 22)}`;
+  return `~${Uint8Array.fromHex(name.replaceAll('-', '')).toBase64({ omitPadding: true })}`;
 }
 
 function unpackUuid(name: string): string {
   if (!name.startsWith('~')) return name;
-  const hex = Array.from(atob(name.slice(1)), (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join('');
+  const hex = Uint8Array.fromBase64(name.slice(1)).toHex();
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 

@@ -11,8 +11,7 @@ export class ItemsByReason {
   readonly #byReason = new Map<string, { count: number; readonly names: string[] }>();
 
   add(reason: string, name: string): void {
-    const group = this.#byReason.get(reason) ?? { count: 0, names: [] };
-    this.#byReason.set(reason, group);
+    const group = this.#byReason.getOrInsert(reason, { count: 0, names: [] });
     if (++group.count <= MAX_NAMES) group.names.push(name);
   }
 

@@ -48,8 +48,7 @@ const select = (query: Query, text: string, ...values: unknown[]) =>
 
 /** A string literal that has the same value in every `sql_mode` and character set. */
 function literal(text: string): string {
-  const bytes = Array.from(encoder.encode(text), (byte) => byte.toString(16).padStart(2, '0'));
-  return `_utf8mb4 x'${bytes.join('')}'`;
+  return `_utf8mb4 x'${encoder.encode(text).toHex()}'`;
 }
 
 /** In the catalog queries below, `$1` is the schema or null, and `$2` is the table. */

@@ -154,8 +154,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
       else if (phase === 'committed' && isSoleParticipant(entry)) {
         this.effects.send(coordinator, { type: 'committed', transaction, attempt });
       } else if (phase === 'committed' || phase === 'refused') {
-        const transactions = finished.get(coordinator) ?? [];
-        if (transactions.push(transaction) === 1) finished.set(coordinator, transactions);
+        finished.getOrInsert(coordinator, []).push(transaction);
       }
     }
     for (const [coordinator, transactions] of finished) {
