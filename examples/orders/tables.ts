@@ -1,6 +1,6 @@
 /** The read models derived from the events, in one SQLite file shared by all processes. */
+import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
-import Sqlite from 'libsql';
 import { sqliteDatabase, type Database } from 'quorate/sql';
 import type { DeliveryIn, StreamRecord } from 'quorate/stream';
 import type { OrderEvent } from './order.ts';
@@ -8,7 +8,7 @@ import type { OrderEvent } from './order.ts';
 type Handler = (record: StreamRecord<OrderEvent>, delivery: Pick<DeliveryIn, 'query'>) => Promise<void>;
 
 export async function openTables(file: string, versions: readonly number[]): Promise<Database> {
-  const database = sqliteDatabase(new Sqlite(file), { maxRetries: 100 });
+  const database = sqliteDatabase(new DatabaseSync(file), { maxRetries: 100 });
   const enableWal = (): Promise<unknown> => database.connection((query) => query('PRAGMA journal_mode = WAL'));
   for (
     let left = 100;

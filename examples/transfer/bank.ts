@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
-import Sqlite from 'libsql';
 import { RequestError } from 'quorate/host';
 import { implement, type Implementation } from 'quorate/rpc';
 import { BranchFence, sqliteDatabase, type FencedOperation } from 'quorate/transaction';
@@ -11,7 +11,7 @@ const ACCOUNTS = { ann: 1000, ben: 1000, eve: 10, closed: 0 };
 
 /** A bank with its own database. */
 export async function openBank(directory: string, name: string): Promise<Implementation> {
-  const database = sqliteDatabase(new Sqlite(join(directory, `${name}.db`)));
+  const database = sqliteDatabase(new DatabaseSync(join(directory, `${name}.db`)));
   const fence = new BranchFence(database);
   await fence.createTable();
   await database.connection(async (query) => {

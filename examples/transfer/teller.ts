@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { isQuorateError } from 'quorate/core';
 import { implement, type Implementation } from 'quorate/rpc';
 import { openCoordinator, saga, sqliteDatabase, TransactionTable, type StepContext } from 'quorate/transaction';
@@ -33,7 +33,7 @@ export async function openTeller(
     await step('credit', change(to, amount, 'change'), { undo: (_, context) => change(to, amount, 'undo')(context) });
   });
 
-  const store = new TransactionTable(sqliteDatabase(new Sqlite(join(directory, 'teller.db'))));
+  const store = new TransactionTable(sqliteDatabase(new DatabaseSync(join(directory, 'teller.db'))));
   await store.createTables();
   const leaseMs = 1000; // short, so that transfers resume soon after a crash
   const coordinator = openCoordinator({ store, leaseMs });

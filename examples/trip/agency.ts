@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { isQuorateError } from 'quorate/core';
 import { implement, type Implementation } from 'quorate/rpc';
 import {
@@ -38,7 +38,7 @@ export async function openAgency(
     await Promise.all(SELLERS.map((name) => step(name, reservation(name, day))));
   });
 
-  const store = new TransactionTable(sqliteDatabase(new Sqlite(join(directory, 'agency.db'))));
+  const store = new TransactionTable(sqliteDatabase(new DatabaseSync(join(directory, 'agency.db'))));
   await store.createTables();
   const leaseMs = 1000; // short, so that bookings resume soon after a crash
   const coordinator = openCoordinator({ store, leaseMs });

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { RequestError } from 'quorate/host';
 import { implement, type Implementation } from 'quorate/rpc';
 import { BranchFence, sqliteDatabase } from 'quorate/transaction';
@@ -10,7 +10,7 @@ const CAPACITY: Readonly<Record<string, number>> = { flight: 30, hotel: 25, car:
 
 /** A seller with its own database. It holds a reservation until the agency confirms or cancels it. */
 export async function openSeller(directory: string, name: string): Promise<Implementation> {
-  const database = sqliteDatabase(new Sqlite(join(directory, `${name}.db`)));
+  const database = sqliteDatabase(new DatabaseSync(join(directory, `${name}.db`)));
   const fence = new BranchFence(database);
   await fence.createTable();
   await database.connection(async (query) => {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, get, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore, Tasks } from 'quorate/coordination';
 import { ClosedError, pause } from 'quorate/core';
@@ -254,7 +254,7 @@ it('a store stays open during shutdown until an in-flight HTTP request has finis
 });
 
 it('a store stays open until a busy relay has sent its messages', async () => {
-  const database = sqliteDatabase(new Sqlite(':memory:'));
+  const database = sqliteDatabase(new DatabaseSync(':memory:'));
   const outbox = new Outbox(database);
   await outbox.createTable();
   for (const body of [1, 2, 3]) await database.transaction((query) => outbox.add(query, { key: 'ann', body }));

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { sleepInBackground } from '../../src/base/waiting/index.ts';
 import { memoryStore, Tasks } from '../../src/entries/coordination.ts';
@@ -38,7 +38,7 @@ const onError = (error: unknown): void => void reports.push(String(error));
 const log = (_level: string, message: string): void => void reports.push(message);
 const sleep = (ms: number, signal?: AbortSignal) => sleepInBackground(clock, ms, signal);
 const advance = (ms: number) => drive(clock, sleep(ms), 100);
-const openDatabase = () => intercept(sqliteDatabase(new Sqlite(':memory:')), (_, run) => run(), clock);
+const openDatabase = () => intercept(sqliteDatabase(new DatabaseSync(':memory:')), (_, run) => run(), clock);
 
 const services: Record<string, HandlerService> = {
   jobs: {

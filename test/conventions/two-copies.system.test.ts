@@ -3,8 +3,8 @@ import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { build } from 'esbuild';
-import Sqlite from 'libsql';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { optionalPackages } from '../../scripts/entries.js';
 import { filesOfThePage } from '../../scripts/build/files-of-the-page.js';
@@ -99,7 +99,7 @@ it('a lock taken through one copy of the package blocks the other copy, and clos
 });
 
 it("an app adds a job in a transaction of another copy's database, and obeys its FinalError", async () => {
-  const database = theirs.sqliteDatabase(new Sqlite(':memory:'));
+  const database = theirs.sqliteDatabase(new DatabaseSync(':memory:'));
   await using app = await ours.openApp(database, { log: () => {} });
   const queue = app.jobs.queue<string>('mails');
   await database.transaction((query) => queue.add('ann', { query }));

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
 import { memoryStore, Registry, Tasks } from '../../src/entries/coordination.ts';
 import { withSessions } from '../../src/entries/host/sessions.ts';
@@ -18,7 +18,7 @@ const programs: Record<string, (log: (level: string, message: string) => void) =
     await (await new Registry(store, { log }).register('shop', { address: '0.0.0.0:80' })).close();
   },
   async 'the send function of quorate_outbox'(log) {
-    const outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')));
+    const outbox = new Outbox(sqliteDatabase(new DatabaseSync(':memory:')));
     await outbox.createTable();
     await outbox.database.transaction((query) => outbox.add(query, { key: 'k', body: 1 }));
     await using relay = outbox.relay(() => new Error('not thrown'), { log });

@@ -1,7 +1,14 @@
 import { isDataStatement, transactionControlOf } from './transaction-state.ts';
 import { classifySqlError } from './errors.ts';
 import type { DriverQuery, Row } from './query.ts';
-import { argumentsFor, parseStatement, returnsRows, rowReader, type ParsedStatement, type PreparedStatement } from './sqlite-statement.ts';
+import {
+  argumentsFor,
+  parseStatement,
+  returnsRows,
+  rowReader,
+  type ParsedStatement,
+  type PreparedStatement,
+} from './sqlite-statement.ts';
 
 /*
  * Runs statements on a SQLite handle, with a workaround for libsql.
@@ -75,9 +82,10 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
 }
 
 /** Counts the changed rows. After a statement such as CREATE, some drivers repeat the count of the previous write. */
-const summarize = (text: string, result: unknown): object => ({
-  changes: isDataStatement(text) ? Number((result as Row)['changes']) : 0,
-});
+function summarize(text: string, result: unknown): object {
+  const { changes } = Object(result) as Row;
+  return changes === undefined ? {} : { changes: isDataStatement(text) ? Number(changes) : 0 };
+}
 
 /** Runs a statement so that it has no effect: a read reaches its end, and a write fails at once. */
 function runReadOnly(handle: SqliteHandle, run: () => unknown): void {

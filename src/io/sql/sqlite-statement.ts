@@ -76,7 +76,11 @@ export function parseStatement(source: string): ParsedStatement {
  *
  * @throws InvalidOptionError if a value is missing or left over, or SQLite cannot store it
  */
-export function argumentsFor(prepared: PreparedStatement, { keys }: ParsedStatement, values: readonly unknown[]): unknown[] {
+export function argumentsFor(
+  prepared: PreparedStatement,
+  { keys }: ParsedStatement,
+  values: readonly unknown[],
+): unknown[] {
   const isNamed = typeof keys[0] === 'string';
   const count = isNamed ? 1 : keys.reduce<number>((highest, key) => Math.max(highest, Number(key) || 0), 0);
   if (values.length !== count)

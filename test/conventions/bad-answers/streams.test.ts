@@ -1,5 +1,5 @@
 // The engines of streams, and the calls that inspect streams.
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { QuorateError } from 'quorate/core';
 import { sqliteDatabase } from 'quorate/sql';
@@ -120,7 +120,7 @@ describeReader('the positions of a group in SQL', {
   bad: { 'an unreadable table': "CREATE VIEW positions AS SELECT 1 AS name, 1 AS place WHERE json('{')" },
   error: /malformed JSON/,
   open() {
-    const sqlite = new Sqlite(':memory:');
+    const sqlite = new DatabaseSync(':memory:');
     onTestFinished(() => void sqlite.close());
     const table = new PositionTable(sqliteDatabase(sqlite), 'positions');
     return async (answer) => {

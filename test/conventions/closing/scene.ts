@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { unlessAborted } from '../../../src/base/waiting/index.ts';
 import { createStore, type CoordinationStore } from '../../../src/entries/coordination.ts';
 import { ClosedError, pause, type Cancel, type Journal, type Transport } from '../../../src/entries/core.ts';
@@ -158,7 +158,7 @@ export class Scene {
 
   /** The user's database pool, with one connection. Ending the pool does not end a statement that hangs. */
   database(): Database {
-    const handle = new Sqlite(':memory:');
+    const handle = new DatabaseSync(':memory:');
     const query = sqliteQuery(handle);
     let [isEnded, free] = [false, Promise.resolve()];
     this.under({ close: () => (isEnded = true) });

@@ -1,7 +1,7 @@
 /** The engines of stores, streams and jobs, each on a private server with a meter. */
 import { connect } from 'node:net';
+import { DatabaseSync } from 'node:sqlite';
 import kafkajs from 'kafkajs';
-import Sqlite from 'libsql';
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import type { CoordinationStore } from '../../../src/entries/coordination.ts';
@@ -108,7 +108,7 @@ export async function mariadb(): Promise<MeteredEngine> {
 
 export async function sqlite(): Promise<MeteredEngine> {
   const { counts, meter } = clientMeter();
-  const handle = new Sqlite(':memory:');
+  const handle = new DatabaseSync(':memory:');
   const database = intercepted(sqliteDatabase(handle), (_, send) => (counts.requests++, send()));
   return { meter, ...onDatabase(database), stop: async () => handle.close() };
 }

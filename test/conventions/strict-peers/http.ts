@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, onTestFinished, vi } from 'vitest';
 import { etcdGateway } from 'quorate/coordination/etcd-gateway';
 import { httpCheck } from 'quorate/health/node';
@@ -80,7 +80,7 @@ export default {
 
   transaction: {
     async 'a webhook declares JSON, and has its timestamp in whole seconds'() {
-      const database = sqliteDatabase(new Sqlite(':memory:'), { clock: new VirtualClock(0, 1_700_000_000_750) });
+      const database = sqliteDatabase(new DatabaseSync(':memory:'), { clock: new VirtualClock(0, 1_700_000_000_750) });
       const [notifications, send] = [new Notifications(database), vi.fn()];
       await notifications.createTable();
       await database.transaction((query) =>

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { Inbox, sqliteDatabase } from '../../../src/entries/transaction.ts';
 import { consumeRabbitMq, toRabbitMq } from '../../../src/entries/transaction/rabbitmq.ts';
 import { MockAmqp } from '../../services/transaction/rabbitmq/mock-amqp.ts';
@@ -8,7 +8,7 @@ const connect = async () => new MockAmqp();
 const refuse = () => Promise.reject(new Error('it is down'));
 const options = (more: object) => ({
   queue: 'orders',
-  inbox: new Inbox(sqliteDatabase(new Sqlite(':memory:'))),
+  inbox: new Inbox(sqliteDatabase(new DatabaseSync(':memory:'))),
   ...more,
 });
 

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.ts';
 import type { Tables } from '../table.ts';
 
@@ -13,7 +13,7 @@ export default {
       Database: { make: (more) => new Database({ dialect: 'sqlite', connect: fail, ...more }) },
       mysqlDatabase: { make: (more) => mysqlDatabase({ getConnection: fail }, more) },
       postgresDatabase: { make: (more) => postgresDatabase({ connect: fail }, more) },
-      sqliteDatabase: { make: (more) => sqliteDatabase(new Sqlite(':memory:'), more) },
+      sqliteDatabase: { make: (more) => sqliteDatabase(new DatabaseSync(':memory:'), more) },
     },
   },
 } satisfies Tables;

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import {
   AtBranches,
@@ -33,7 +33,7 @@ const fail = (): never => {
   throw new Error('it is down');
 };
 const never = () => new Promise<never>(() => {});
-const sqlite = (more = {}) => sqliteDatabase(new Sqlite(':memory:'), more);
+const sqlite = (more = {}) => sqliteDatabase(new DatabaseSync(':memory:'), more);
 const postgres = () => new MockServer('postgres').database;
 const stuck = saga('stuck', (step) => step('pay', fail), { firstPauseMs: 60_000 });
 const failing = saga('failing', (step) => step('pay', fail), { attentionAfter: 1 });

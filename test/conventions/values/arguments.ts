@@ -1,5 +1,5 @@
 // Programs that pass arrays and objects, and use the part afterwards.
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import * as balancer from '../../../src/entries/balancer.ts';
 import * as layers from '../../../src/entries/balancer/layers.ts';
 import { CausalBroadcast } from '../../../src/entries/clock/broadcast.ts';
@@ -35,7 +35,7 @@ import type { Loans } from './rule.ts';
 
 const transport = () => new MemoryNetwork().transport('a');
 const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: 1, pid: 1 };
-const sqlite = () => t.sqliteDatabase(new Sqlite(':memory:'));
+const sqlite = () => t.sqliteDatabase(new DatabaseSync(':memory:'));
 /** Resolves with a part in a later turn of the event loop. */
 const later = async <Part>(part: Part): Promise<Part> => (await nextTurn(), part);
 

@@ -1,5 +1,5 @@
 // The instances and arguments with which `values.system.test.ts` reads each property and method that returns data.
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { ketamaRing } from '../../../src/entries/hashing/node.ts';
 import * as balancer from '../../../src/entries/balancer.ts';
 import * as c from '../../../src/entries/coordination.ts';
@@ -47,7 +47,7 @@ export const INSTANCES: Readonly<Record<string, (fixture: RowFixture) => unknown
   Consumer: async (fixture) => (await streamOf(fixture)).consume('a', () => {}),
   Group: async (fixture) => (await streamOf(fixture)).group('a'),
   async Relay() {
-    const outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')));
+    const outbox = new Outbox(sqliteDatabase(new DatabaseSync(':memory:')));
     await outbox.createTable();
     return outbox.relay(() => {});
   },

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import { exampleForTests } from '../process/example.ts';
 import { expectSuccess, KILLS, onEvent } from './orders.ts';
@@ -31,7 +31,7 @@ describe('the orders example', { timeout: 300_000 }, () => {
     const running = start('--json');
     onEvent(running, ({ event }) => {
       if (event !== 'rebuild') return;
-      const database = new Sqlite(join(running.temporary, readdirSync(running.temporary)[0]!, 'shop.db'));
+      const database = new DatabaseSync(join(running.temporary, readdirSync(running.temporary)[0]!, 'shop.db'));
       database.exec('PRAGMA busy_timeout = 30000; INSERT INTO invoices VALUES (1)');
       database.close();
     });

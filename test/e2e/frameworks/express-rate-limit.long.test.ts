@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { DatabaseSync } from 'node:sqlite';
 import type { RequestHandler } from 'express';
 import type { Options } from 'express-rate-limit';
-import Sqlite from 'libsql';
 import { afterEach, describe, expect, it } from 'vitest';
 import { expressRateLimitStore, RedisRateLimiter, SqlRateLimiter } from '../../../src/entries/resilience.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
@@ -32,7 +32,7 @@ describe('expressRateLimitStore', () => {
     const limiter = new SqlRateLimiter({
       ...RULE,
       name,
-      database: sqliteDatabase(new Sqlite(':memory:')),
+      database: sqliteDatabase(new DatabaseSync(':memory:')),
       timeoutMs: 60_000,
     });
     const logError = (error: unknown): void => void loggedErrors.push(error);

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect } from 'vitest';
 import {
   Inbox,
@@ -60,7 +60,7 @@ const notifications: Component = {
 
 /** Opens a receiving service with an inbox. On some first attempts, the request or the response is lost. */
 async function openReceiver({ clock }: World) {
-  const inbox = new Inbox(sqliteDatabase(new Sqlite(':memory:'), { clock }));
+  const inbox = new Inbox(sqliteDatabase(new DatabaseSync(':memory:'), { clock }));
   await inbox.createTable();
   const handled: number[] = [];
   const seen = new Set<string>();
@@ -78,7 +78,7 @@ async function openReceiver({ clock }: World) {
 /** Servers share a database. Each takes orders and runs a relay. */
 async function deploy(component: Component, world: World): Promise<Deployment> {
   const { clock, scale } = world;
-  const sqlite = new Sqlite(':memory:');
+  const sqlite = new DatabaseSync(':memory:');
   const shared = sqliteDatabase(sqlite, { clock });
   const tables = [component.table, `${component.table}_owners`];
   const { handled, deliver } = await openReceiver(world);

@@ -1,5 +1,5 @@
+import { DatabaseSync } from 'node:sqlite';
 import { PGlite } from '@electric-sql/pglite';
-import Sqlite from 'libsql';
 import { openTestApp } from 'quorate/app/testing';
 import { afterAll, expect, it } from 'vitest';
 import { installPackages } from '../../../scripts/bench/packages.ts';
@@ -7,7 +7,7 @@ import { installPackages } from '../../../scripts/bench/packages.ts';
 installPackages(new URL('./', import.meta.url));
 const { programs } = await import('./test-app-programs.ts');
 
-const [pglite, sqlite] = [new PGlite(), new Sqlite(':memory:')];
+const [pglite, sqlite] = [new PGlite(), new DatabaseSync(':memory:')];
 for (const database of [pglite, sqlite]) await database.exec('CREATE TABLE orders (id text)');
 afterAll(() => pglite.close());
 

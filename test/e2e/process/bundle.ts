@@ -43,9 +43,7 @@ export async function bundle(
       filesOfThePage,
       {
         name: 'change-sources',
-        setup({ onLoad, onResolve }) {
-          // libsql loads a native binary from its own folder, so it cannot be bundled.
-          onResolve({ filter: /^libsql$/ }, ({ path }) => ({ path: import.meta.resolve(path), external: true }));
+        setup({ onLoad }) {
           onLoad({ filter: /\.ts$/ }, async ({ path }) => ({
             contents: change(await readFile(path, 'utf8'), path).replace(SIBLING_EXTENSION, '.mjs'),
             loader: 'ts',

@@ -112,24 +112,6 @@ it('`Database` enables MySQL autocommit for a single write, and restores it even
   expect(log.slice(1, 4)).toEqual(['SET autocommit = 1', 'UPDATE', 'SET autocommit = 0']);
 });
 
-it('the SQLite adapter binds booleans as numbers', async () => {
-  const all = vi.fn();
-  await sqliteDatabase({ prepare: () => ({ all, run() {} }) }).connection((query) =>
-    query('SELECT', [true, false, '1']),
-  );
-  expect(all.mock.calls).toEqual([[1, 0, '1']]);
-});
-
-it('the SQLite adapter caches the 100 most recently used statements', async () => {
-  const prepare = vi.fn((_text: string) => ({ reader: false, all() {}, run() {} }));
-  await sqliteDatabase({ prepare }).connection(async (query) => {
-    for (let n = 0; n < 100; n++) await query(`UPDATE ${n}`);
-    prepare.mockClear();
-    for (const n of [0, 100, 0, 2, 1]) await query(`UPDATE ${n}`);
-  });
-  expect(prepare.mock.calls).toEqual([['UPDATE 100'], ['UPDATE 1']]);
-});
-
 it.each([
   ['sqlite', 'changes()'],
   ['mysql', 'ROW_COUNT()'],

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, vi } from 'vitest';
 import {
   affectedRows,
@@ -14,7 +14,7 @@ const over = expect.objectContaining({ code: 'transaction-over' }) as Error;
 
 describe('connectionOf with SQLite', () => {
   function open() {
-    const handle = new Sqlite(':memory:');
+    const handle = new DatabaseSync(':memory:');
     handle.exec('CREATE TABLE notes (id integer CHECK (id > 0))');
     return { database: sqliteDatabase(handle), notes: () => handle.prepare('SELECT id FROM notes').all() };
   }
@@ -22,7 +22,7 @@ describe('connectionOf with SQLite', () => {
   it('reports changed rows, and throws if the handle is used after the transaction', async () => {
     const { database, notes } = open();
     const insert = await database.transaction(async (query) => {
-      const prepared = connectionOf<Sqlite.Database>(query).prepare('INSERT INTO notes VALUES (1), (2)');
+      const prepared = connectionOf<DatabaseSync>(query).prepare('INSERT INTO notes VALUES (1), (2)');
       expect([prepared.run().changes, affectedRows(await query('DELETE FROM notes WHERE id = 1'))]).toEqual([2, 1]);
       return prepared;
     });
@@ -33,7 +33,7 @@ describe('connectionOf with SQLite', () => {
   it('blocks further writes after an error has rolled the transaction back', async () => {
     const { database, notes } = open();
     const ended = database.transaction((query) => {
-      const handle = connectionOf<Sqlite.Database>(query);
+      const handle = connectionOf<DatabaseSync>(query);
       expect(() => handle.prepare('INSERT OR ROLLBACK INTO notes VALUES (-1)').run()).toThrow();
       handle.exec('INSERT INTO notes VALUES (1)');
     });

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
 import { openApp } from '../../../src/entries/app.ts';
 import { postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.ts';
@@ -101,7 +101,7 @@ it.each([
 );
 
 it('a SQLite rollback does not undo the writes of code that was already running', async () => {
-  const handle = new Sqlite(':memory:');
+  const handle = new DatabaseSync(':memory:');
   handle.exec('CREATE TABLE sent (id integer)');
   await using app = await openApp(sqliteDatabase(handle));
   const refused = app.database.transaction((query) => query('SELECT * FROM missing')).catch(() => {});
@@ -111,11 +111,11 @@ it('a SQLite rollback does not undo the writes of code that was already running'
 });
 
 it("a consumer with slow handlers does not yield to the event loop inside SQLite's transaction", async () => {
-  const [handle, clock] = [new Sqlite(':memory:'), new VirtualClock()];
+  const [handle, clock] = [new DatabaseSync(':memory:'), new VirtualClock()];
   const [yields, done] = [new Set<boolean>(), Promise.withResolvers<void>()];
   let now = 0;
   clock.now = () => now;
-  clock.soon = (callback) => void setImmediate(() => (yields.add(handle.inTransaction), callback()));
+  clock.soon = (callback) => void setImmediate(() => (yields.add(handle.isTransaction), callback()));
   await using streams = memoryStreams({ clock });
   const stream = streams.stream<number>('sales', { partitions: 1 });
   await stream.append([{ data: 1 }, { data: 2 }]);
@@ -142,7 +142,7 @@ it('a handler eventually runs even if blocked handlers use the whole connection 
 });
 
 it("an inbox's rollback on SQLite does not undo the writes of code that was already running", async () => {
-  const handle = new Sqlite(':memory:');
+  const handle = new DatabaseSync(':memory:');
   handle.exec('CREATE TABLE sent (id integer)');
   const inbox = new Inbox(sqliteDatabase(handle));
   await inbox.createTable();

@@ -177,7 +177,7 @@ describe.each(Object.entries(DRIVERS))('%s', (name, Sqlite) => {
   it.each(SEVERAL)('refuses %j, and runs no part of it', async (text) => {
     const { run } = open();
     await expect(run(text)).rejects.toMatchObject({ code: 'invalid-option' });
-    expect(await run("SELECT a FROM t UNION SELECT name FROM sqlite_temp_master")).toEqual([]);
+    expect(await run('SELECT a FROM t UNION SELECT name FROM sqlite_temp_master')).toEqual([]);
   });
 
   it('a refused value is a permanent error', async () => {
@@ -193,7 +193,12 @@ describe.each(Object.entries(DRIVERS))('%s', (name, Sqlite) => {
 
   it('reports how many rows each statement changed', async () => {
     const { run } = open();
-    const texts = ['INSERT INTO t VALUES (1, 2), (3, 4)', 'CREATE TABLE u (a)', 'DELETE FROM t WHERE a = 9', 'SELECT 1'];
+    const texts = [
+      'INSERT INTO t VALUES (1, 2), (3, 4)',
+      'CREATE TABLE u (a)',
+      'DELETE FROM t WHERE a = 9',
+      'SELECT 1',
+    ];
     expect(await Array.fromAsync(texts, async (text) => affectedRows(await run(text)))).toEqual([2, 0, 0, undefined]);
   });
 

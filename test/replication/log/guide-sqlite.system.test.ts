@@ -1,8 +1,8 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { transformSync } from 'esbuild';
-import Sqlite from 'libsql';
 import { afterAll, describe, expect, it } from 'vitest';
 import { openFileJournal } from '../../../src/entries/storage/file.ts';
 import { MemoryNetwork } from '../../../src/io/transport/memory.ts';
@@ -105,7 +105,7 @@ describe("the guide's SQLite state machine", () => {
   it('rolls back the data and the applied index when a batch fails', async () => {
     const directory = newDirectory();
     const stock = await stockAfter(0, directory);
-    const db = new Sqlite(join(directory, 'stock.db'));
+    const db = new DatabaseSync(join(directory, 'stock.db'));
     db.exec("INSERT INTO results VALUES (9, 'conflict')");
     expect(() => stock.apply(commands)).toThrow(/UNIQUE/);
     db.exec('DELETE FROM results');

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
 import { openApp } from '../../../src/entries/app.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
@@ -6,7 +6,7 @@ import { sqliteDatabase } from '../../../src/entries/sql.ts';
 it.each(['jobs_jobs', 'stream_records', 'transactions', 'store_head'])(
   'an app warns its log once when the table quorate_%s was dropped',
   async (table) => {
-    const [handle, entries] = [new Sqlite(':memory:'), [] as unknown[]];
+    const [handle, entries] = [new DatabaseSync(':memory:'), [] as unknown[]];
     const restart = async () =>
       (
         await openApp(sqliteDatabase(handle), { log: (_, message, fields) => entries.push({ message, ...fields }) })

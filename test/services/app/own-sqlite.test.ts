@@ -1,6 +1,6 @@
 import { copyFileSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
@@ -10,7 +10,7 @@ import { expectJoinsUserTransactions } from './user-transactions.ts';
 
 describe("an app on the user's SQLite handle", () => {
   it("joins the user's transactions, and leaves the handle open", async () => {
-    const handle = new Sqlite(':memory:');
+    const handle = new DatabaseSync(':memory:');
     const app = await openApp(sqliteDatabase(handle));
     await expectJoinsUserTransactions(app);
     await app.close();
@@ -18,7 +18,7 @@ describe("an app on the user's SQLite handle", () => {
   });
 
   it('does not read uncommitted changes that the user later rolls back', async () => {
-    const handle = new Sqlite(':memory:');
+    const handle = new DatabaseSync(':memory:');
     const database = sqliteDatabase(handle);
     await using app = await openApp(database);
     await app.store.put('key', 'kept');
@@ -31,7 +31,7 @@ describe("an app on the user's SQLite handle", () => {
   });
 
   it('does not roll back statements that the user runs during a call', async () => {
-    const handle = new Sqlite(':memory:');
+    const handle = new DatabaseSync(':memory:');
     await using app = await openApp(sqliteDatabase(handle));
     handle.exec('CREATE TABLE orders (id integer)');
     const refused = app.store.put('key', 'value', { ifRevision: 7n }).catch(() => {});
@@ -41,7 +41,7 @@ describe("an app on the user's SQLite handle", () => {
   });
 
   it('is separate from an app with another prefix', async () => {
-    const database = sqliteDatabase(new Sqlite(':memory:'));
+    const database = sqliteDatabase(new DatabaseSync(':memory:'));
     await using live = await openApp(database);
     await using staging = await openApp(database, { prefix: 'staging' });
     await live.store.put('bank', 'real');
@@ -49,7 +49,7 @@ describe("an app on the user's SQLite handle", () => {
   });
 
   it('suggests sqliteDatabase when given an unwrapped handle', async () => {
-    await expect(openApp(new Sqlite(':memory:') as never)).rejects.toThrow('sqliteDatabase');
+    await expect(openApp(new DatabaseSync(':memory:') as never)).rejects.toThrow('sqliteDatabase');
   });
 });
 
@@ -76,14 +76,14 @@ describe('an app on a sqlite: URL', () => {
 it.each(['', 'Shop', 'x'.repeat(25), 'main.shop'])(
   'an app on a SQLite handle rejects the prefix "%s"',
   async (prefix) => {
-    const opening = openApp(sqliteDatabase(new Sqlite(':memory:')), { prefix });
+    const opening = openApp(sqliteDatabase(new DatabaseSync(':memory:')), { prefix });
     await expect(opening).rejects.toMatchObject({ code: 'invalid-option' });
   },
 );
 
 describe('`app.database` on SQLite', () => {
   async function openOnHandle() {
-    const [handle, clock, log] = [new Sqlite(':memory:'), new VirtualClock(), vi.fn()];
+    const [handle, clock, log] = [new DatabaseSync(':memory:'), new VirtualClock(), vi.fn()];
     const settled = <Result>(promise: Promise<Result>) => Promise.all([promise, clock.run(50)]).then(([one]) => one);
     handle.exec('CREATE TABLE sent (n integer)');
     const app = await settled(openApp(sqliteDatabase(handle, { clock }), { log }));
@@ -129,7 +129,7 @@ describe('`app.database` on SQLite', () => {
   it('runs statements in order once another connection has unlocked the file', async () => {
     const file = join(await temporaryDirectory(), 'app.db');
     await using app = await openApp(`sqlite:${file}`);
-    const other = new Sqlite(file);
+    const other = new DatabaseSync(file);
     onTestFinished(() => void other.close());
     other.exec('CREATE TABLE sent (n integer); BEGIN IMMEDIATE');
     const rows = await app.database!.connection(async (query) => {

@@ -3,6 +3,7 @@ import Sqlite from 'libsql';
 import { expect, it, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.ts';
 import { drivers } from '../../../src/services/app/node/databases.ts';
+import { fakePackage } from '../../support/fake-package.ts';
 import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 
 it('an app prefers an already loaded SQLite driver, so that file locks are shared', () => {
@@ -17,4 +18,10 @@ it('an app closes its database when it cannot create its tables', async () => {
   using close = vi.spyOn(Sqlite.prototype, 'close');
   await expect(openApp(`sqlite:${file}`)).rejects.toThrow();
   expect(close).toHaveBeenCalled();
+});
+
+it('a SQLite driver that is not installed fails with missing-package, so that the next is tried', async () => {
+  fakePackage('better-sqlite3', 'export {}');
+  const opening = drivers['sqlite:']!['better-sqlite3']!('sqlite:app.db', {} as never);
+  await expect(opening).rejects.toMatchObject({ code: 'missing-package' });
 });

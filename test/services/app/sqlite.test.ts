@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { Database } from '../../../src/io/sql/database.ts';
 import { betweenUserStatements } from '../../../src/io/sql/sqlite-turns.ts';
@@ -22,13 +22,17 @@ afterEach(() => {
 async function open(creates = true) {
   const source = { name: 'the URL', error: (message: string) => new URIError(message) };
   const log = vi.fn();
-  const { database, close } = await sqliteDrivers()['libsql']!(`sqlite:${file}`, { source, creates, log } as never);
+  const { database, close } = await sqliteDrivers()['node:sqlite']!(`sqlite:${file}`, {
+    source,
+    creates,
+    log,
+  } as never);
   onTestFinished(close);
   const run = (text: string) => database.connection((query) => query(text));
   const handle = async () => {
     const { driver, release } = await database.reserve();
     release(false);
-    return driver as { readonly open: boolean };
+    return driver as DatabaseSync;
   };
   return { database, close, run, handle, log };
 }
@@ -51,7 +55,7 @@ it('without `creates`, a missing SQLite file is refused, and an existing file ke
 });
 
 it('a file that is not a SQLite database is refused and closed', async () => {
-  const close = vi.spyOn(Sqlite.prototype, 'close');
+  const close = vi.spyOn(DatabaseSync.prototype, 'close');
   writeFileSync(file, 'text'.repeat(100));
   await expect(open(false)).rejects.toThrow(URIError);
   expect(close).toHaveBeenCalledOnce();
@@ -62,7 +66,12 @@ it('a SQLite file is reopened once, with a warning, after its write-ahead log is
   const first = await handle();
   deleteWal();
   const second = await handle();
-  expect([first.open, second.open, (await handle()) === second, log.mock.calls.length]).toEqual([false, true, true, 1]);
+  expect([first.isOpen, second.isOpen, (await handle()) === second, log.mock.calls.length]).toEqual([
+    false,
+    true,
+    true,
+    1,
+  ]);
 });
 
 it('the old SQLite handle stays open until the app closes, if a new write-ahead log exists', async () => {
@@ -71,9 +80,9 @@ it('the old SQLite handle stays open until the app closes, if a new write-ahead 
   deleteWal();
   writeFileSync(`${file}-wal`, '');
   const second = await handle();
-  expect([first.open, first === second]).toEqual([true, false]);
+  expect([first.isOpen, first === second]).toEqual([true, false]);
   await close();
-  expect([first.open, second.open]).toEqual([false, false]);
+  expect([first.isOpen, second.isOpen]).toEqual([false, false]);
 });
 
 it('a transaction is rolled back if its write-ahead log is deleted before the commit', async () => {
@@ -86,11 +95,11 @@ it('a transaction is rolled back if its write-ahead log is deleted before the co
 it('the next call reopens a SQLite file if reopening has failed', async () => {
   const { handle } = await open();
   deleteWal();
-  vi.spyOn(Sqlite.prototype, 'exec').mockImplementationOnce(() => {
+  vi.spyOn(DatabaseSync.prototype, 'exec').mockImplementationOnce(() => {
     throw new Error('busy');
   });
   await expect(handle()).rejects.toMatchObject({ code: 'database-unavailable' });
-  expect((await handle()).open).toBe(true);
+  expect((await handle()).isOpen).toBe(true);
 });
 
 it('a deleted SQLite file is not created again', async () => {
@@ -105,7 +114,7 @@ it('a closed SQLite file is not reopened', async () => {
   const { handle, close } = await open();
   deleteWal();
   await close();
-  expect((await handle()).open).toBe(false);
+  expect((await handle()).isOpen).toBe(false);
 });
 
 function reserveOn(driver: object) {
@@ -145,9 +154,4 @@ it("a call fails if the user's transaction lasts 5 seconds", async () => {
 it('a SQLite path that is a directory is reported as a wrong URL', async () => {
   file = folder;
   await expect(open()).rejects.toThrow(URIError);
-});
-
-it('a SQLite driver that is not installed fails with missing-package, so that the next is tried', async () => {
-  const opening = sqliteDrivers()['better-sqlite3']!(`sqlite:${file}`, {} as never);
-  await expect(opening).rejects.toMatchObject({ code: 'missing-package' });
 });

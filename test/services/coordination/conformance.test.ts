@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe } from 'vitest';
 import { createStore } from '../../../src/entries/coordination.ts';
 import { sqlStore } from '../../../src/entries/coordination/sql.ts';
@@ -37,7 +37,7 @@ describe('the NATS engine, on a mock', () => {
 
 describe('the SQL store, on SQLite', () => {
   runQuickCases(() => {
-    const handle = new Sqlite(':memory:');
+    const handle = new DatabaseSync(':memory:');
     const database = sqliteDatabase(handle);
     return { open: () => sqlStore({ database }), remove: () => void handle.close() };
   });

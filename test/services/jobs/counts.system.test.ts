@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Jobs } from '../../../src/entries/jobs.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
@@ -26,7 +26,7 @@ describe('`counts().delayed` includes the next job of a key with a free slot, be
   });
 
   it('on SQL', async () => {
-    await using jobs = sqlJobs({ database: sqliteDatabase(new Sqlite(':memory:')) });
+    await using jobs = sqlJobs({ database: sqliteDatabase(new DatabaseSync(':memory:')) });
     expect(await countDelayed(jobs)).toBe(1);
   });
 

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStreams, Streams, toStream, type Stream, type StreamRecord } from '../../../src/entries/stream.ts';
 import { Outbox, sqliteDatabase, type OutboxMessage } from '../../../src/entries/transaction.ts';
@@ -8,7 +8,7 @@ let outbox: Outbox;
 let streams: Streams;
 let orders: Stream;
 beforeEach(async () => {
-  outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')), { traces: true });
+  outbox = new Outbox(sqliteDatabase(new DatabaseSync(':memory:')), { traces: true });
   await outbox.createTable();
   streams = memoryStreams();
   orders = streams.stream('orders', { partitions: 4 });

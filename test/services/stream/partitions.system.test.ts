@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
 import {
@@ -43,7 +43,7 @@ async function setUp(options: StreamOptions = {}) {
 
 describe.each<[string, (world: World) => Partial<ConsumeInOptions>]>([
   ['a group', () => ({})],
-  ['a group with a database', ({ clock }) => ({ database: sqliteDatabase(new Sqlite(':memory:'), { clock }) })],
+  ['a group with a database', ({ clock }) => ({ database: sqliteDatabase(new DatabaseSync(':memory:'), { clock }) })],
 ])('%s on three partitions', (_, optionsIn) => {
   it('stores a separate dead letter for every failed record each time the stream is reprocessed', async () => {
     const { world, stream, group, letters, caughtUp } = await setUp();

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
@@ -10,7 +10,7 @@ const CLAIM = { name: 'p', owner: 'a' };
 const first = async () => 7;
 
 function open() {
-  const sqlite = new Sqlite(':memory:');
+  const sqlite = new DatabaseSync(':memory:');
   onTestFinished(() => void sqlite.close());
   return new PositionTable(sqliteDatabase(sqlite), 'positions');
 }

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, vi } from 'vitest';
 import { workOf } from '../../../src/base/waiting/work.ts';
 import { RetryLaterError } from '../../../src/entries/jobs.ts';
@@ -15,7 +15,7 @@ import { overlay, World } from './world.ts';
 async function setUpLedger() {
   const all = await numberStream(3, 1);
   const { world, stream } = all;
-  const sqlite = new Sqlite(':memory:');
+  const sqlite = new DatabaseSync(':memory:');
   sqlite.exec('CREATE TABLE seen (n int)');
   const tables = ['seen', 'quorate_stream_positions'];
   const options = { database: sqliteDatabase(sqlite, { clock: world.clock }), log: vi.fn() };
@@ -26,7 +26,7 @@ async function setUpLedger() {
     options,
     add,
     start: () => stream.consume('g', add, options),
-    rows: () => sqlite.prepare('SELECT n FROM seen').raw().all().flat(),
+    rows: () => sqlite.prepare('SELECT n FROM seen').all().flatMap(Object.values),
     seek: async (offset: number) => world.end(all.group.seek(`${(await world.end(stream.status())).id}:0.${offset}`)),
     backUp: () => tables.forEach((name) => sqlite.exec(`CREATE TABLE old_${name} AS SELECT * FROM ${name}`)),
     restore: () =>
@@ -275,7 +275,7 @@ describe('a record that crashes its process', () => {
     'with database %s and maxAttempts %s, dead-letters only that record after %i crashes',
     async (hasDatabase, maxAttempts, expected) => {
       const { world, group, seen, consume } = await numberStream(9, 9, 2);
-      const database = sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock });
+      const database = sqliteDatabase(new DatabaseSync(':memory:'), { clock: world.clock });
       let crashes = 0;
       let isDown = false;
       // A process that is down commits nothing.

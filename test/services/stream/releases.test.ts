@@ -1,11 +1,11 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
 import { FinalError, Projection, upcasting, type ConsumeInOptions, type From } from '../../../src/entries/stream.ts';
 import { range } from '../jobs/world.ts';
 import { World } from './world.ts';
 
-const newDatabase = () => sqliteDatabase(new Sqlite(':memory:'));
+const newDatabase = () => sqliteDatabase(new DatabaseSync(':memory:'));
 
 describe('a group whose database changes', () => {
   /**

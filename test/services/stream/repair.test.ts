@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, vi } from 'vitest';
 import { RetryLaterError } from '../../../src/entries/jobs.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
@@ -17,7 +17,7 @@ async function setUp({ hasDatabase = false, failing = [1], keys = 1 } = {}) {
   const all = await numberStream(4, keys);
   const { world, stream, group } = all;
   const bad = new Set(failing);
-  const database = hasDatabase && { database: sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock }) };
+  const database = hasDatabase && { database: sqliteDatabase(new DatabaseSync(':memory:'), { clock: world.clock }) };
   const wait = (ms = 60_000) => world.end(world.sleep(ms), ms / 30);
   return {
     ...{ ...all, bad, wait },

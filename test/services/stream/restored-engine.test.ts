@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
@@ -11,7 +11,7 @@ async function stoppedGroup(hasDatabase: boolean, reusesOffsets: boolean) {
   const all = await numberStream(3, 1);
   const { world } = all;
   const options: object = hasDatabase
-    ? { database: sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock }) }
+    ? { database: sqliteDatabase(new DatabaseSync(':memory:'), { clock: world.clock }) }
     : {};
   const caps = { ...world.engine.caps, reusesOffsets };
   /** Starts a consumer that sees different records from offset `lostFrom` on, as after a restore. */
@@ -70,7 +70,7 @@ it.each([
 );
 
 it('`claim` keeps the stored fingerprint of the last record unless the offset changes', async () => {
-  const table = new PositionTable(sqliteDatabase(new Sqlite(':memory:')), 'positions');
+  const table = new PositionTable(sqliteDatabase(new DatabaseSync(':memory:')), 'positions');
   const row = { name: 'row', owner: 'me' };
   const claim = (id: string, offset: number, isCopy = true) =>
     table.claim(row, { offset, isCopy, seek: { id, offset: 0 }, requireValid() {} }, async () => 0, { seek: 'old' });

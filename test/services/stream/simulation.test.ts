@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/core/random.ts';
 import { sleepInBackground } from '../../../src/base/waiting/index.ts';
@@ -26,7 +26,7 @@ class Simulation {
   /** The ids of the records that the group `plain` has finished. */
   readonly finished = new Set<string>();
   readonly followed: StreamRecord[][] = [];
-  readonly sqlite = new Sqlite(':memory:');
+  readonly sqlite = new DatabaseSync(':memory:');
   readonly #database = sqliteDatabase(this.sqlite, { clock: this.world.clock });
   readonly #store = new MemoryEngine(this.world.clock);
   readonly #random: () => number;

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { beforeAll, describe } from 'vitest';
@@ -57,7 +57,7 @@ function sqliteHost(isDurable: boolean): DatabaseHost {
     address: `sqlite:${join(folder, 'test.db')}`,
     server: null,
     open(wrappers = drivers) {
-      const handle = new Sqlite(join(folder, 'test.db'));
+      const handle = new DatabaseSync(join(folder, 'test.db'));
       handle.exec('PRAGMA journal_mode = WAL');
       handle.exec(`PRAGMA synchronous = ${isDurable ? 'FULL' : 'OFF'}`);
       handles.push(handle);

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished } from 'vitest';
 import { memoryStore, Tasks } from '../../../src/entries/coordination.ts';
 import { BranchFence, Outbox, sqliteDatabase } from '../../../src/entries/transaction.ts';
@@ -6,7 +6,7 @@ import { catchWarnings } from '../../support/warnings.ts';
 
 it('a fence, an outbox and tasks warn of a Map or Set whose entries JSON drops', async () => {
   const warnings = catchWarnings();
-  const handle = new Sqlite(':memory:');
+  const handle = new DatabaseSync(':memory:');
   onTestFinished(() => void handle.close());
   const database = sqliteDatabase(handle);
   const [fence, outbox] = [new BranchFence(database), new Outbox(database)];

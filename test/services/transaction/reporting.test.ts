@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import {
@@ -21,7 +21,7 @@ let database: Database;
 let warnings: Warning[];
 beforeEach(() => {
   clock = new VirtualClock(0, 1e12);
-  database = sqliteDatabase(new Sqlite(':memory:'), { clock });
+  database = sqliteDatabase(new DatabaseSync(':memory:'), { clock });
   warnings = catchWarnings();
 });
 

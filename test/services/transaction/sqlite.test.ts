@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished } from 'vitest';
 import { processHolds } from '../../../src/base/waiting/process-hold.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
@@ -47,8 +47,8 @@ it.each([
   async (text, lock, method) => {
     const folder = mkdtempSync(join(tmpdir(), 'busy-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
-    const other = new Sqlite(join(folder, 'db'));
-    const database = sqliteDatabase(new Sqlite(join(folder, 'db')), { maxRetries: 1 });
+    const other = new DatabaseSync(join(folder, 'db'));
+    const database = sqliteDatabase(new DatabaseSync(join(folder, 'db')), { maxRetries: 1 });
     const run = (sql: string) => database.connection((query) => query(sql));
     await run('CREATE TABLE notes (id integer)');
     other.exec(lock);
@@ -61,7 +61,7 @@ it.each([
 );
 
 it('concurrent transactions on one SQLite handle do not interleave when they await', async () => {
-  const database = sqliteDatabase(new Sqlite(':memory:'));
+  const database = sqliteDatabase(new DatabaseSync(':memory:'));
   await database.connection((query) => query('CREATE TABLE notes (note text)'));
   const add = (note: string, end: () => unknown) =>
     database.transaction(async (query) => {
@@ -78,25 +78,27 @@ it('concurrent transactions on one SQLite handle do not interleave when they awa
 it.each([AtBranches, BranchFence, Inbox, Notifications, Outbox, TransactionTable])(
   '%o suggests sqliteDatabase(handle) when given a raw driver handle',
   (Kind) => {
-    expect(() => new Kind(new Sqlite(':memory:') as never)).toThrow(/the database is .* sqliteDatabase\(handle\)/);
+    expect(() => new Kind(new DatabaseSync(':memory:') as never)).toThrow(
+      /the database is .* sqliteDatabase\(handle\)/,
+    );
   },
 );
 
 it('`inDatabase` requires a `BranchFence` and a `run` function', () => {
-  const database = sqliteDatabase(new Sqlite(':memory:'));
+  const database = sqliteDatabase(new DatabaseSync(':memory:'));
   expect(() => inDatabase(database as never, { run: () => 1 })).toThrow('such as new BranchFence(database)');
   expect(() => inDatabase(new BranchFence(database), (() => 1) as never)).toThrow('run');
 });
 
 it('`BranchFence` is still exported under its old name, `Fence`', () => {
-  const fence: BranchFence = new Fence(sqliteDatabase(new Sqlite(':memory:'))) satisfies Fence;
+  const fence: BranchFence = new Fence(sqliteDatabase(new DatabaseSync(':memory:'))) satisfies Fence;
   expect([Fence, fence]).toEqual([BranchFence, expect.any(BranchFence)]);
 });
 
 const busy = Object.assign(new Error('database is locked'), { code: 'SQLITE_BUSY' });
 
 it('a transaction keeps the process alive between its attempts', async () => {
-  const database = sqliteDatabase(new Sqlite(':memory:'));
+  const database = sqliteDatabase(new DatabaseSync(':memory:'));
   const holds = processHolds();
   let isBusy = true;
   const ended = database.transaction(() => (isBusy ? Promise.reject(busy) : 'done'));
@@ -123,12 +125,12 @@ it.each([
 );
 
 it('a query is rejected after its transaction has ended', async () => {
-  const query = await sqliteDatabase(new Sqlite(':memory:')).transaction((given) => ({ given }));
+  const query = await sqliteDatabase(new DatabaseSync(':memory:')).transaction((given) => ({ given }));
   await expect(query.given('SELECT 1')).rejects.toMatchObject({ code: 'transaction-over' });
 });
 
 it('an inDatabase branch confirms once, and rejects a `run` that arrives after its cancel', async () => {
-  const fence = new BranchFence(sqliteDatabase(new Sqlite(':memory:')));
+  const fence = new BranchFence(sqliteDatabase(new DatabaseSync(':memory:')));
   await fence.createTable();
   const log: string[] = [];
   const note = (what: string) => () => log.push(what);
@@ -141,7 +143,7 @@ it('an inDatabase branch confirms once, and rejects a `run` that arrives after i
 });
 
 it("`fence.run` rethrows the callback's error when retrying after a failed COMMIT", async () => {
-  const plain = sqliteDatabase(new Sqlite(':memory:'));
+  const plain = sqliteDatabase(new DatabaseSync(':memory:'));
   await new BranchFence(plain).createTable();
   const fence = new BranchFence(
     intercept(plain, (text, run) => (text === 'COMMIT' ? Promise.reject(connectionReset()) : run())),
@@ -152,7 +154,7 @@ it("`fence.run` rethrows the callback's error when retrying after a failed COMMI
 });
 
 it('TransactionTable stores the rest of a batch when the database rejects one write', async () => {
-  const store = new TransactionTable(sqliteDatabase(new Sqlite(':memory:')));
+  const store = new TransactionTable(sqliteDatabase(new DatabaseSync(':memory:')));
   await store.createTables();
   const rule = "BEFORE INSERT ON quorate_transactions WHEN NEW.id = 'c' BEGIN SELECT RAISE(ABORT, 'no'); END";
   await store.database.connection((query) => query(`CREATE TRIGGER refuse ${rule}`));
@@ -164,7 +166,7 @@ it('TransactionTable stores the rest of a batch when the database rejects one wr
 });
 
 it('a fence rejects a result that is not JSON-serializable with a non-retryable error', async () => {
-  const fence = new BranchFence(sqliteDatabase(new Sqlite(':memory:')));
+  const fence = new BranchFence(sqliteDatabase(new DatabaseSync(':memory:')));
   await fence.createTable();
   const cycle: unknown[] = [];
   cycle.push(cycle);

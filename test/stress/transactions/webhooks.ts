@@ -1,5 +1,5 @@
 /** A notification relay with simulated hosts, in virtual time. */
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { Notifications, sqliteDatabase } from 'quorate/transaction';
 import { Traffic, type SimulatedServer } from '../traffic/harness.ts';
 
@@ -8,7 +8,7 @@ export const SLOTS = 16;
 
 export class Webhooks {
   readonly traffic = new Traffic();
-  readonly #database = sqliteDatabase(new Sqlite(':memory:'), { clock: this.traffic.clock });
+  readonly #database = sqliteDatabase(new DatabaseSync(':memory:'), { clock: this.traffic.clock });
   readonly notifications = new Notifications(this.#database);
   readonly hosts: readonly SimulatedServer[];
   /** The host of each notification that was received. */

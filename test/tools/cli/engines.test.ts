@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, vi } from 'vitest';
 import { withEngine } from '../../../src/tools/cli/engines.ts';
 import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
@@ -8,7 +8,7 @@ import { scriptedDatabase } from '../../services/transaction/scripted-database.t
 
 it('`withEngine` requires the tables for the prefix, and always closes the engine', async () => {
   const path = join(await temporaryDirectory(), 'shop.db');
-  const handle = new Sqlite(path);
+  const handle = new DatabaseSync(path);
   handle.exec('PRAGMA synchronous = OFF; CREATE TABLE shop_jobs (id)');
   handle.close();
   const events: string[] = [];

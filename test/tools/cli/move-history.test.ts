@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
@@ -10,7 +10,7 @@ import { moveJobs } from '../../../src/tools/cli/move/jobs.ts';
 async function open() {
   const clock = new VirtualClock();
   const from = memoryJobs({ clock });
-  const app = await openApp(sqliteDatabase(new Sqlite(':memory:')));
+  const app = await openApp(sqliteDatabase(new DatabaseSync(':memory:')));
   onTestFinished(async () => void (await Promise.all([from.close(), app.close()])));
   await from.queue('mail').add(1, { id: 'a', key: 'ann' });
   await from.engine.claim('mail', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 10, limits: {} });

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
@@ -211,7 +211,7 @@ describe('jobs move to an engine that imports history', () => {
   async function engines() {
     const clock = new VirtualClock();
     const from = memoryJobs({ clock });
-    const to = await openApp(sqliteDatabase(new Sqlite(':memory:')));
+    const to = await openApp(sqliteDatabase(new DatabaseSync(':memory:')));
     onTestFinished(async () => void (await Promise.all([from.close(), to.close()])));
     const options = { unsafe: false, signal: new AbortController().signal };
     const move = () => moveJobs(from.engine, to.jobs.engine, ['mail'], options).next();

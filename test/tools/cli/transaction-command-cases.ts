@@ -1,5 +1,4 @@
 import { beforeAll, beforeEach, expect, it } from 'vitest';
-import { isQuorateError } from '../../../src/entries/core.ts';
 import { TransactionTable } from '../../../src/entries/transaction.ts';
 import { runCommand } from '../../../src/tools/cli/run.ts';
 import { drivers, openWithFirstDriver } from '../../../src/services/app/node/databases.ts';
@@ -122,24 +121,17 @@ export function transactionCommandCases(fixture: DatabaseFixture): void {
     return `${address}-copy`;
   }
 
-  it('works with each driver that is installed', async () => {
+  it('works with each driver', async () => {
     const scheme = address.slice(0, address.indexOf(':') + 1);
-    const missing: string[] = [];
     for (const [name, open] of Object.entries(drivers[scheme]!)) {
-      try {
-        const { database, close } = await openWithFirstDriver(
-          { [name]: open },
-          await addressFor(name),
-          CLI_POOL_SETTINGS,
-        );
-        expect(await new TransactionTable(database).list()).toHaveLength(2);
-        await close();
-      } catch (error) {
-        if (!isQuorateError(error, 'missing-package')) throw error;
-        missing.push(name);
-      }
+      const { database, close } = await openWithFirstDriver(
+        { [name]: open },
+        await addressFor(name),
+        CLI_POOL_SETTINGS,
+      );
+      expect(await new TransactionTable(database).list()).toHaveLength(2);
+      await close();
     }
-    expect(['node:sqlite', 'better-sqlite3']).toEqual(expect.arrayContaining(missing));
   });
 
   it('suggests --table instead of creating a missing table', async () => {

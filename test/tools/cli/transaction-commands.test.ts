@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { missingPackageError } from '../../../src/base/core/optional-package.ts';
 import { openMember } from '../../../src/entries/state/node.ts';
@@ -29,7 +29,7 @@ describe('quorate transactions', () => {
 
   it('reports how many transactions are shown when --limit truncates the list', async () => {
     const path = join(folder, 'many.db');
-    const handle = new Sqlite(path);
+    const handle = new DatabaseSync(path);
     const store = new TransactionTable(sqliteDatabase(handle));
     await store.createTables();
     for (const id of ['a', 'b', 'c']) await store.create({ id, name: 'transfer', input: '{}', dueInMs: 0 });

@@ -123,7 +123,7 @@ const SQLITE_DRIVERS: Drivers = {
 };
 
 /**
- * Compatibility: prefers the drivers that the program has already loaded. Each driver has its own copy of SQLite. Two
+ * Prefers the drivers that the program has already loaded. Each driver has its own copy of SQLite. Two
  * copies in one process do not see each other's locks, and lose writes if they share a file.
  */
 export function sqliteDrivers(): Drivers {

@@ -1,8 +1,8 @@
 // A SQLite file with jobs, streams, aggregates, projections, shared limits and the recipes of `sqlStore`.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import Sqlite from 'libsql';
 import { sqliteDatabase } from 'quorate/sql';
 import { storedIn } from './support/engine.js';
 import { SQL_SUBJECTS } from './support/sql.js';
@@ -13,7 +13,7 @@ export function startSqlite() {
   const copy = join(live, 'copy.db');
   return {
     url: `sqlite:${join(live, 'empty.db')}`,
-    database: sqliteDatabase(new Sqlite(join(live, 'empty.db'))),
+    database: sqliteDatabase(new DatabaseSync(join(live, 'empty.db'))),
     async dump(folder) {
       await this.database.connection((query) => query('VACUUM INTO ?', [copy]));
       writeFileSync(join(folder, 'services.sqlite.gz'), gzipSync(readFileSync(copy))); // most pages are nearly empty
@@ -21,7 +21,7 @@ export function startSqlite() {
     load(folder) {
       writeFileSync(copy, gunzipSync(readFileSync(join(folder, 'services.sqlite.gz'))));
       this.url = `sqlite:${copy}`;
-      this.database = sqliteDatabase(new Sqlite(copy));
+      this.database = sqliteDatabase(new DatabaseSync(copy));
     },
   };
 }

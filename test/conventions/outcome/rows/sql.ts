@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { sqlStore } from '../../../../src/entries/coordination/sql.ts';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
 import { Database, sqliteDatabase } from '../../../../src/entries/sql.ts';
@@ -117,7 +117,7 @@ export function databaseRows(open: OpenDatabases): Table['rows'] {
 
 /** A connection that is released in a transaction rolls it back, as a server would. */
 const openSqlite: OpenDatabases = async (trial) => {
-  const handle = trial.keep(new Sqlite(':memory:'));
+  const handle = trial.keep(new DatabaseSync(':memory:'));
   const direct = sqliteDatabase(handle, { clock: trial.clock });
   const connect = async (): Promise<t.SqlConnection> => {
     await trial.step(() => {});
@@ -125,7 +125,7 @@ const openSqlite: OpenDatabases = async (trial) => {
     return {
       query: (...statement) => trial.step(() => connection.query(...statement)),
       release() {
-        if (handle.inTransaction) handle.exec('ROLLBACK');
+        if (handle.isTransaction) handle.exec('ROLLBACK');
         return connection.release(false);
       },
     };

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
@@ -8,7 +8,7 @@ import { sendBatch } from '../../../../src/services/coordination/sql/send-batch.
 import { QuorateError } from '../../../../src/entries/core.ts';
 
 function open() {
-  const handle = new Sqlite(':memory:');
+  const handle = new DatabaseSync(':memory:');
   onTestFinished(() => void handle.close());
   const connections = { database: sqliteDatabase(handle), listen: undefined };
   const engine = new SqlStoreEngine(connections, { prefix: 'shop', clock: new VirtualClock() });

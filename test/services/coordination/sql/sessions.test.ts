@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished } from 'vitest';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
@@ -9,7 +9,7 @@ const { signal } = new AbortController();
 
 /** Opens sessions with TTLs of one, two and three hours, which own the keys `1`, `2` and `3`. */
 async function open() {
-  const handle = new Sqlite(':memory:');
+  const handle = new DatabaseSync(':memory:');
   onTestFinished(() => void handle.close());
   const connections = { database: sqliteDatabase(handle), listen: undefined };
   const engine = new SqlStoreEngine(connections, { prefix: 'shop', clock: new VirtualClock() });

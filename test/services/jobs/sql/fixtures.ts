@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { onTestFinished } from 'vitest';
 import { systemClock, type Clock } from '../../../../src/entries/core.ts';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
@@ -55,7 +55,7 @@ export function intercepted(
 export function sqliteAt(clock: Clock): Database {
   const atClock = (text: string) =>
     text.replaceAll("julianday('now')", `julianday('${new Date(clock.wall()).toISOString()}')`);
-  return intercepted(sqliteDatabase(new Sqlite(':memory:')), (_, send) => send(), atClock);
+  return intercepted(sqliteDatabase(new DatabaseSync(':memory:')), (_, send) => send(), atClock);
 }
 
 /** Whether a conformance case uses many records or callers. On SQLite, only the system tests run such cases. */

@@ -1,12 +1,13 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 import { openQueue, testMerges } from './merge-cases.ts';
 
-describe('`ifWaiting` with `query` on SQLite', () => testMerges({ database: sqliteDatabase(new Sqlite(':memory:')) }));
+describe('`ifWaiting` with `query` on SQLite', () =>
+  testMerges({ database: sqliteDatabase(new DatabaseSync(':memory:')) }));
 
 it('a job that reuses the id of a removed, unmerged job is not merged', async () => {
-  const { queue, commit, drain } = await openQueue(sqliteDatabase(new Sqlite(':memory:')));
+  const { queue, commit, drain } = await openQueue(sqliteDatabase(new DatabaseSync(':memory:')));
   await commit(1);
   const { id } = await commit(2);
   await queue.remove(id);
@@ -15,7 +16,7 @@ it('a job that reuses the id of a removed, unmerged job is not merged', async ()
 });
 
 it('a job is not merged after an upsert by release 0.4.0 has overwritten its `ifWaiting` rule', async () => {
-  const database = sqliteDatabase(new Sqlite(':memory:'));
+  const database = sqliteDatabase(new DatabaseSync(':memory:'));
   const { commit, drain } = await openQueue(database);
   await commit(1);
   await commit(2);

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, vi } from 'vitest';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
@@ -6,7 +6,7 @@ import { until } from '../../../support/until.ts';
 import { connectionReset } from '../../transaction/intercept.ts';
 import { begin, jobFixtureOn, intercepted } from './fixtures.ts';
 
-const inMemory = () => sqliteDatabase(new Sqlite(':memory:'));
+const inMemory = () => sqliteDatabase(new DatabaseSync(':memory:'));
 const run = (database: ReturnType<typeof inMemory>, text: string) => database.connection((query) => query(text));
 const count = async (database: ReturnType<typeof inMemory>, table: string) =>
   (await database.connection((query) => query(`SELECT count(*) AS n FROM quorate_jobs_${table}`)))[0]!['n'] as number;
@@ -49,7 +49,7 @@ describe('the SQLite job engine', () => {
   });
 
   it('rejects a raw driver handle, an invalid prefix and an invalid cursor', async () => {
-    expect(() => sqlJobs({ database: new Sqlite(':memory:') as never })).toThrow(/sqliteDatabase/);
+    expect(() => sqlJobs({ database: new DatabaseSync(':memory:') as never })).toThrow(/sqliteDatabase/);
     expect(() => sqlJobs({ database: inMemory(), prefix: 'a b' })).toThrow(/prefix/);
     const queue = sqlJobs({ database: inMemory() }).queue('q');
     await expect(queue.list('done', { after: 'x' })).rejects.toThrow(/`next` from the previous page/);

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import { sqliteDatabase, type Database } from '../../../../src/entries/sql.ts';
 import { onEachServer } from '../../transaction/databases.ts';
@@ -34,4 +34,4 @@ function testTokens(here: { readonly database: Database }): void {
 
 onEachServer('the fencing tokens of jobs', testTokens);
 describe('the fencing tokens of jobs on SQLite', () =>
-  testTokens({ database: sqliteDatabase(new Sqlite(':memory:')) }));
+  testTokens({ database: sqliteDatabase(new DatabaseSync(':memory:')) }));

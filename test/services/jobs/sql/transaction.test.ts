@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Jobs } from '../../../../src/entries/jobs.ts';
 import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
@@ -31,7 +31,7 @@ it.each([
   ['ROLLBACK', 'returned'],
   ['COMMIT', 'completed'],
 ])("gives `result` no completion from an ORM's open transaction on SQLite, which ends in %s", async (end, result) => {
-  const handle = new Sqlite(':memory:');
+  const handle = new DatabaseSync(':memory:');
   const jobs = sqlJobs({ database: sqliteDatabase(handle), pollMs: 20, onError: () => {} });
   onTestFinished(() => jobs.close());
   const queue = jobs.queue<string, string>('mails');

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, vi } from 'vitest';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 import { sqlStreams } from '../../../../src/entries/stream/sql.ts';
@@ -42,7 +42,7 @@ onSqlite('`load` without `query` inside a SQLite transaction', (here) => {
 it('a call logs a warning after waiting more than 3 s for a SQLite transaction', async () => {
   using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const clock = new VirtualClock();
-  const database = sqliteDatabase(new Sqlite(':memory:'), { clock });
+  const database = sqliteDatabase(new DatabaseSync(':memory:'), { clock });
   const hold = (ms: number) => database.transaction(() => clock.run(ms));
   await Promise.all([hold(2900), hold(5000)]);
   expect(warning).not.toHaveBeenCalled();
@@ -53,7 +53,7 @@ it('a call logs a warning after waiting more than 3 s for a SQLite transaction',
 it.each(['records', 'records WHERE version = 2', 'records WHERE version = 3', 'versions'])(
   'rejects with `state-damaged` after a manual DELETE FROM %s',
   async (rows) => {
-    const handle = new Sqlite(':memory:');
+    const handle = new DatabaseSync(':memory:');
     const database = sqliteDatabase(handle);
     await using streams = sqlStreams({ database });
     await bankOf(streams).execute('a', [1, 2, 3]);

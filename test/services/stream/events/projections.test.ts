@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, vi } from 'vitest';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 import { FinalError, openMemoryProjection, Projection, type StreamEngine } from '../../../../src/entries/stream.ts';
@@ -73,7 +73,7 @@ describe('a durable projection', () => {
 
   it('applies each record to the database exactly once, despite handler failures', async () => {
     const world = new World();
-    const database = sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock });
+    const database = sqliteDatabase(new DatabaseSync(':memory:'), { clock: world.clock });
     await world.end(database.transaction((query) => query('CREATE TABLE seen (id text)')));
     const { position } = await world.end(accountsIn(world.open()).append(ones(20)));
     const totals = totalsIn(world);
@@ -354,7 +354,7 @@ it.each(['before', 'during'])(
     const marks = world.open().stream('quorate.projections');
     const mark = (mark: string) => marks.append({ key: `${id}/p`, data: { mark, version: 1 } });
     await world.end(mark('ready'));
-    const projection = new Projection(stream, 'p', { database: sqliteDatabase(new Sqlite(':memory:')) });
+    const projection = new Projection(stream, 'p', { database: sqliteDatabase(new DatabaseSync(':memory:')) });
     expect(await world.end(projection.current())).toBe(1);
     const { groups } = stream.parts.appender.log.link.engine;
     const get = groups.get.bind(groups);
@@ -368,7 +368,7 @@ describe('`status()` of a projector', () => {
   it.each(['without', 'with'])('lists a failing record until it is handled, %s a database', async (mode) => {
     const world = new World();
     const stream = accountsIn(world.open());
-    const database = sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock });
+    const database = sqliteDatabase(new DatabaseSync(':memory:'), { clock: world.clock });
     const handler = vi.fn().mockRejectedValue(new Error('a bug'));
     const options = { maxBackoffMs: 1000, ...(mode === 'with' && { database }) };
     const projector = await world.end(new Projection(stream, 'totals').run(1, handler, options));

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, it, vi, type ExpectStatic } from 'vitest';
 import { sleep } from '../../../../src/base/waiting/index.ts';
 import { systemClock } from '../../../../src/entries/core.ts';
@@ -216,7 +216,7 @@ if (isInstalled('kafka'))
     testAnywhere(
       'handles each record exactly once with `database`, while partitions move',
       async ({ orders, open, expect }) => {
-        const database = sqliteDatabase(new Sqlite(':memory:'));
+        const database = sqliteDatabase(new DatabaseSync(':memory:'));
         await database.transaction((query) => query('CREATE TABLE seen (n integer)'));
         const handle = ({ data }: StreamRecord, { query }: DeliveryIn) => query('INSERT INTO seen VALUES (?)', [data]);
         const first = orders.consume('g', handle, { database, ttlMs });

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore } from '../../../../src/entries/coordination.ts';
 import { sqliteDatabase, type Database } from '../../../../src/entries/sql.ts';
@@ -29,7 +29,7 @@ function engineOn(database: Database): SqlStreamEngine {
 
 describe('SqlStreamEngine on SQLite', () => {
   async function open(more: Partial<StreamInfo> = {}) {
-    const sqlite = new Sqlite(':memory:');
+    const sqlite = new DatabaseSync(':memory:');
     onTestFinished(() => void sqlite.close());
     const database = sqliteDatabase(sqlite);
     const engine = engineOn(database);

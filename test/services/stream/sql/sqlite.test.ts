@@ -1,11 +1,11 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import { memoryStore } from '../../../../src/entries/coordination.ts';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 import { sqlStreams } from '../../../../src/entries/stream/sql.ts';
 import { dataOf, streamOn } from './fixtures.ts';
 
-const inMemory = () => sqliteDatabase(new Sqlite(':memory:'));
+const inMemory = () => sqliteDatabase(new DatabaseSync(':memory:'));
 
 describe('streams in SQLite', () => {
   it('stores all 1,001 records of a transaction ahead of a later append', async () => {

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
 import { AtBranches, sqliteDatabase } from '../../../../src/entries/transaction.ts';
 import { columnOf, type Dialect } from '../../../../src/services/transaction/at/dialect.ts';
@@ -79,8 +79,8 @@ it.each([
     [1, 10],
   ],
 ])('an undo restores its row after a migration with %s, and keeps the triggers', async (_, migration, row) => {
-  const sqlite = new Sqlite(':memory:');
-  const read = (text: string) => sqlite.prepare(text).raw().all();
+  const sqlite = new DatabaseSync(':memory:');
+  const read = (text: string) => sqlite.prepare(text).all().map(Object.values);
   const triggers = "SELECT name FROM sqlite_master WHERE type = 'trigger' ORDER BY name";
   sqlite.exec('CREATE TABLE x (id integer PRIMARY KEY, v int); INSERT INTO x VALUES (1, 10)');
   const at = new AtBranches(sqliteDatabase(sqlite));

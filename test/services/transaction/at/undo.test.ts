@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { AtBranches, sqliteDatabase } from '../../../../src/entries/transaction.ts';
 import { readChanges } from '../../../../src/services/transaction/at/changes.ts';
@@ -16,7 +16,7 @@ const ROWS = ['1,10', '2,20', '3,30'];
 
 /** Opens a database whose table `x` has three rows. */
 function open(migration = '') {
-  const sqlite = new Sqlite(':memory:');
+  const sqlite = new DatabaseSync(':memory:');
   onTestFinished(() => void sqlite.close());
   sqlite.exec(
     `PRAGMA foreign_keys = ON; CREATE TABLE x (id int PRIMARY KEY, v int); INSERT INTO x VALUES (1, 10), (2, 20), (3, 30); ${migration}`,
@@ -24,7 +24,8 @@ function open(migration = '') {
   const database = sqliteDatabase(sqlite);
   const log = vi.fn();
   const at = new AtBranches(database, { log });
-  const rows = (table = 'x') => sqlite.prepare(`SELECT * FROM ${table} ORDER BY 1`).raw().all().map(String);
+  const rows = (table = 'x') =>
+    sqlite.prepare(`SELECT * FROM ${table} ORDER BY 1`).all().map(Object.values).map(String);
   return { sqlite, database, log, at, rows };
 }
 

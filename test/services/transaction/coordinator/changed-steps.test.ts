@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, it } from 'vitest';
 import {
   BranchFence,
@@ -21,7 +21,7 @@ let isDown: boolean;
 beforeEach(async () => {
   scene = new Scene();
   isDown = false;
-  const handle = new Sqlite(':memory:');
+  const handle = new DatabaseSync(':memory:');
   const database = sqliteDatabase(handle, { clock: scene.clock });
   const [fence, other] = [new BranchFence(database), new BranchFence(database, { table: 'other' })];
   await scene.settle(Promise.all([fence.createTable(), other.createTable()]));

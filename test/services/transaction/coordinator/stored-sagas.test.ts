@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
   BranchFence,
@@ -19,7 +19,7 @@ describe('an open saga of 0.1.0, which recorded `inDatabase` steps only in their
 
   beforeEach(async () => {
     scene = new Scene();
-    const handle = new Sqlite(':memory:');
+    const handle = new DatabaseSync(':memory:');
     handle.exec(readFileSync(new URL('stored-sagas.sql', import.meta.url), 'utf8'));
     // Moves the stored times to the present, so that the sagas never time out.
     handle.exec(`UPDATE quorate_transactions SET began = ${Date.now()}, due = ${Date.now()}`);

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, it, vi } from 'vitest';
 import {
   HeldBranches,
@@ -107,7 +107,7 @@ it('no more than maxOpen branches are held', async () => {
 });
 
 it('held branches refuse SQLite, which has one writer', () => {
-  const database = sqliteDatabase(new Sqlite(':memory:'));
+  const database = sqliteDatabase(new DatabaseSync(':memory:'));
   expect(() => new HeldBranches(database, { store: storeInState('open') })).toThrow(/use AtBranches/);
 });
 

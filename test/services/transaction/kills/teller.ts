@@ -2,7 +2,7 @@
  * A process that transfers money between accounts and kills itself partway through: `teller.ts ADDRESS ORDERS`. It
  * sends the outcomes to its parent, and exits when the parent does.
  */
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { createPool } from 'mysql2/promise';
 import postgres from 'postgres';
 import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
@@ -46,7 +46,7 @@ export interface TellerOptions {
 }
 
 function open(address: string): Database {
-  if (address.startsWith('sqlite:')) return sqliteDatabase(new Sqlite(address.slice('sqlite:'.length)));
+  if (address.startsWith('sqlite:')) return sqliteDatabase(new DatabaseSync(address.slice('sqlite:'.length)));
   if (address.startsWith('mysql:')) return mysqlDatabase(createPool({ uri: address, connectionLimit: 8 }));
   return postgresDatabase(postgres(address, { max: 8, onnotice() {} }));
 }

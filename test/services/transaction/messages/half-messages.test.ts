@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { BranchFence, HalfMessages, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
@@ -8,7 +8,7 @@ import { driverError, scriptedDatabase } from '../scripted-database.ts';
 
 /** A message that is due for its check, and whose transaction is still open in PostgreSQL. */
 async function waitingMessage() {
-  const handle = new Sqlite(':memory:');
+  const handle = new DatabaseSync(':memory:');
   onTestFinished(() => void handle.close());
   const outbox = new Outbox(sqliteDatabase(handle, { clock: new VirtualClock(0, 1e12) }));
   const fence = new BranchFence(scriptedDatabase('postgres', { INSERT: driverError('55P03') }).database);

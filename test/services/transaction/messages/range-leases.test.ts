@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { sqliteDatabase, type Database } from '../../../../src/entries/transaction.ts';
@@ -12,7 +12,7 @@ let relays: RangeLeases[];
 
 beforeEach(async () => {
   clock = new VirtualClock();
-  database = sqliteDatabase(new Sqlite(':memory:'), { clock });
+  database = sqliteDatabase(new DatabaseSync(':memory:'), { clock });
   await leaseTable(database, 'leases').create();
   relays = ['a', 'b', 'c'].map((name) => new RangeLeases(database, 'leases', name, 1000));
 });

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { Notifications, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.ts';
@@ -15,7 +15,7 @@ let failing: RegExp | null;
 let sent: unknown[];
 beforeEach(async () => {
   [clock, failing, sent] = [new VirtualClock(0, 1e12), null, []];
-  const database = sqliteDatabase(new Sqlite(':memory:'));
+  const database = sqliteDatabase(new DatabaseSync(':memory:'));
   outbox = new Outbox(
     intercept(database, (text, run) => (failing?.test(text) ? Promise.reject(connectionReset()) : run()), clock),
   );

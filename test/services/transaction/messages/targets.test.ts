@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Outbox, sqliteDatabase } from '../../../../src/entries/transaction.ts';
 import { TargetGuard } from '../../../../src/services/transaction/messages/target.ts';
@@ -9,7 +9,7 @@ beforeEach(clearSent);
 describe('relays in one process', () => {
   let outbox: Outbox;
   beforeEach(async () => {
-    outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')));
+    outbox = new Outbox(sqliteDatabase(new DatabaseSync(':memory:')));
     await outbox.createTable();
   });
 

@@ -1,5 +1,5 @@
+import { DatabaseSync } from 'node:sqlite';
 import type { ConfirmChannel, Options } from 'amqplib';
-import Sqlite from 'libsql';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FinalError, Inbox, Outbox, sqliteDatabase, type Database } from '../../../../src/entries/transaction.ts';
 import {
@@ -44,8 +44,8 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
   let receiving: Database;
   beforeEach(async () => {
     await declare((queue = `queue-${++queues}`));
-    outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')), { traces: true });
-    inbox = new Inbox((receiving = sqliteDatabase(new Sqlite(':memory:'))));
+    outbox = new Outbox(sqliteDatabase(new DatabaseSync(':memory:')), { traces: true });
+    inbox = new Inbox((receiving = sqliteDatabase(new DatabaseSync(':memory:'))));
     await Promise.all([outbox.createTable(), inbox.createTable()]);
     await receiving.transaction((query) => query('CREATE TABLE handled (body integer)'));
   });

@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { FinalError, Inbox, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.ts';
@@ -136,7 +136,7 @@ describe('a RabbitMQ target', () => {
   });
 
   it('disconnects when its last relay closes, and conflicts with a relay to another queue', async () => {
-    const outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')));
+    const outbox = new Outbox(sqliteDatabase(new DatabaseSync(':memory:')));
     await outbox.createTable();
     const send = toRabbitMq(connect, { queue: 'größe', clock });
     const relays = [outbox.relay(send), outbox.relay(send)];
@@ -169,7 +169,7 @@ describe('a RabbitMQ consumer', () => {
   beforeEach(async () => {
     [failing, handled] = [null, []];
     onError.mockClear();
-    const database = sqliteDatabase(new Sqlite(':memory:'));
+    const database = sqliteDatabase(new DatabaseSync(':memory:'));
     inbox = new Inbox(
       intercept(database, (text, run) => (failing?.test(text) ? Promise.reject(connectionReset()) : run()), clock),
     );

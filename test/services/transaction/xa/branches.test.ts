@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { sqliteDatabase, XaBranches, type TransactionState } from '../../../../src/entries/transaction.ts';
 import { PIN_MS } from '../../../../src/services/transaction/xa/pinned-connections.ts';
@@ -254,7 +254,7 @@ it('prepared XA branches keep at most `maxKept` MySQL connections open', async (
 });
 
 it('XaBranches rejects SQLite, and a coordinator name that may not be unique', () => {
-  const database = sqliteDatabase(new Sqlite(':memory:'));
+  const database = sqliteDatabase(new DatabaseSync(':memory:'));
   expect(() => new XaBranches(database, { coordinator })).toThrow(/use AtBranches/);
   expect(() => new XaBranches(database, { coordinator: 'shop' })).toThrow(/coordinator is "shop".*UUID/);
 });

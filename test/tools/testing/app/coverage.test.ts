@@ -1,11 +1,11 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { exploreFaults, fake, openTestApp } from 'quorate/app/testing';
 import { Mutex, Tasks } from 'quorate/coordination';
 import { saga } from 'quorate/transaction';
 import { expect, it } from 'vitest';
 import { sleep } from './shop.ts';
 
-const database = new Sqlite(':memory:');
+const database = new DatabaseSync(':memory:');
 database.exec('CREATE TABLE carts (items integer, paid integer); INSERT INTO carts VALUES (0, 0)');
 
 async function shop(lastStatement: string) {

@@ -1,5 +1,5 @@
 /** `withFaults` must not wait for leases, timers and retries that have nothing to do with the fault. */
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { exploreFaults, fake, openTestApp, type DatabaseTestApp } from 'quorate/app/testing';
 import { RetryLaterError } from 'quorate/jobs';
 import { BranchFence, HalfMessages, Outbox } from 'quorate/transaction';
@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { catchWarnings } from '../../../support/warnings.ts';
 
 const HOUR = 3_600_000;
-const database = new Sqlite(':memory:');
+const database = new DatabaseSync(':memory:');
 
 type App = Pick<ReturnType<DatabaseTestApp['client']>, 'jobs' | 'database'>;
 type Send = () => Promise<void>;

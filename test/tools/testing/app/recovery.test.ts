@@ -1,4 +1,4 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { exploreFaults, fake, openTestApp, type DatabaseTestApp } from 'quorate/app/testing';
 import { Mutex, Tasks } from 'quorate/coordination';
 import { Outbox, saga } from 'quorate/transaction';
@@ -7,7 +7,7 @@ import { Timeline } from '../../../../src/tools/testing/state/timeline.ts';
 import { sleep } from './shop.ts';
 
 const HOUR = 3_600_000;
-const database = new Sqlite(':memory:');
+const database = new DatabaseSync(':memory:');
 
 type App = ReturnType<DatabaseTestApp['client']>;
 type Send = () => Promise<void>;

@@ -5,7 +5,13 @@
 import { evictOldest } from '../../../../base/collections/evict.ts';
 import type { Cancel } from '../../../../base/core/clock.ts';
 import { systemClock } from '../../../../base/core/system.ts';
-import { argumentsFor, parseStatement, rowReader, type ParsedStatement, type PreparedStatement } from '../../../../io/sql/sqlite-statement.ts';
+import {
+  argumentsFor,
+  parseStatement,
+  rowReader,
+  type ParsedStatement,
+  type PreparedStatement,
+} from '../../../../io/sql/sqlite-statement.ts';
 import { transactionControlOf } from '../../../../io/sql/transaction-state.ts';
 import { selectText, type Backend, type Statement, type StatementResult } from './backend.ts';
 import type { TestSqliteHandle } from './types.ts';

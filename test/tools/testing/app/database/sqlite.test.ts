@@ -1,11 +1,11 @@
-import Sqlite from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import { exploreFaults, fake, openTestApp } from 'quorate/app/testing';
 import { expect, it } from 'vitest';
 import { faultCases, partCases, timeCases } from './database-cases.ts';
 import { sessionCases } from './session-cases.ts';
 import { sqlFaultCases } from './sql-fault-cases.ts';
 
-const database = new Sqlite(':memory:');
+const database = new DatabaseSync(':memory:');
 database.exec(`CREATE TABLE orders (id integer PRIMARY KEY AUTOINCREMENT, item text UNIQUE, at text DEFAULT CURRENT_TIMESTAMP);
   INSERT INTO orders (item) VALUES ('it''s seeded')`);
 
@@ -27,7 +27,7 @@ it('removes the rows that a scenario seeds, and lets it read them after closing'
 
 it('`exploreFaults` survives a freeze inside a transaction when each scenario opens its own database', async () => {
   async function scenario() {
-    const own = new Sqlite(':memory:');
+    const own = new DatabaseSync(':memory:');
     const calls: unknown[] = [];
     const bank = fake('bank', (input: unknown) => Promise.resolve(calls.push(input)));
     const world = await openTestApp({ database: own }, (app) => {
@@ -55,7 +55,7 @@ it('rejects a URL as the database', async () => {
 });
 
 it('keeps the rows that each run seeds before it opens the app', async () => {
-  const own = new Sqlite(':memory:');
+  const own = new DatabaseSync(':memory:');
   own.exec('CREATE TABLE users (id integer PRIMARY KEY AUTOINCREMENT)');
   async function scenario() {
     own.exec('DELETE FROM users; INSERT INTO users DEFAULT VALUES');
@@ -70,7 +70,7 @@ it('keeps the rows that each run seeds before it opens the app', async () => {
 it.each(['', 'WHEN 0 OR 1'])(
   'filling in a time default fires no update trigger (trigger condition: "%s")',
   async (condition) => {
-    const own = new Sqlite(':memory:');
+    const own = new DatabaseSync(':memory:');
     own.exec(`CREATE TABLE ledger (at text DEFAULT CURRENT_DATE);
     CREATE TRIGGER frozen BEFORE UPDATE ON ledger ${condition} BEGIN SELECT RAISE(ABORT, 'frozen'); END`);
     await using world = await openTestApp({ database: own, members: 1 });
