@@ -40,8 +40,8 @@ describe.runIf(isInstalled('postgres'))('a PostgreSQL URL', () => {
 
     it.each(['0099-06-01', '-000044-03-15', '+012345-01-01'])('returns the day %s unchanged', async (text) => {
       const day = new Date(`${text}T00:00:00Z`);
-      const row = await select(driver, 'UTC', 'SELECT $1::timestamptz AS zoned, $2::date AS day', [day, day]);
-      expect(row).toEqual({ zoned: day, day });
+      const row = await select(driver, 'UTC', 'SELECT $1::timestamp AS plain, $2::date AS day', [day, day]);
+      expect(row).toEqual({ plain: day, day });
     });
   });
 });
