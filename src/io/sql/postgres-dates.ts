@@ -2,6 +2,7 @@
  * Makes the package `postgres` treat a `Date` as `pg` does, so that a URL gives the same results with either driver: a
  * column without a time zone holds the local time of the process. On its own, `postgres` would use UTC.
  */
+/* eslint-disable no-restricted-globals -- conversions read no clock */
 
 /** Formats a `Date`, or the milliseconds that the driver also accepts. The server reads any other value. */
 function serialize(value: unknown): string {

@@ -61,7 +61,7 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
     const parsed = cached?.parsed ?? parseStatement(text);
     if (parsed.text === '') return [];
     if (control !== undefined && handle.exec) return void handle.exec(text);
-    const statement = cached?.statement ?? (handle.prepare(parsed.text) as PreparedStatement);
+    const statement: PreparedStatement = cached?.statement ?? handle.prepare(parsed.text);
     const args = argumentsFor(statement, parsed, values);
     const hasRows = cached === undefined && returnsRows(statement);
     const run = (): unknown => (hasRows ? readRows(statement, args) : summarize(text, statement.run(...args)));

@@ -16,7 +16,7 @@ export interface PreparedStatement {
   /** Not in `node:sqlite`. */
   safeIntegers?(isOn: boolean): unknown;
   /** Only in `libsql`. */
-  readonly interrupt?: unknown;
+  readonly stmt?: unknown;
 }
 
 /** One statement, ready for any driver. */
@@ -89,7 +89,7 @@ export function argumentsFor(
     const [holder, field] = isNamed ? [Object(values[0]) as object, key] : [values, Number(key) - 1];
     if (isNamed ? typeof key === 'number' || !(field in holder) : !(Number(field) >= 0))
       throw new InvalidOptionError(`SQL parameter ${key}`, undefined, 'among the values');
-    return toParameter(key, Reflect.get(holder, field), prepared.interrupt !== undefined);
+    return toParameter(key, Reflect.get(holder, field), prepared.stmt !== undefined);
   });
   return prepared.safeIntegers ? [parameters] : parameters; // libsql mistakes a lone null or Buffer for named parameters
 }
@@ -120,6 +120,7 @@ function toParameter(key: number | string, value: unknown, isLibsql: boolean): u
 
 /** Returns bytes as a `Buffer`, as the PostgreSQL and MySQL drivers do, and `undefined` for other values. */
 function toBuffer(value: unknown): Uint8Array | undefined {
+  // eslint-disable-next-line no-restricted-globals -- every runtime with a SQLite driver has it
   const { Buffer } = globalThis;
   if (isBytes(value)) return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
   // `instanceof` fails in Jest, where the driver's objects come from another realm.
