@@ -14,7 +14,6 @@ import { checkPostgresVersion } from './driver-checks.ts';
 import { isRefusedLogin } from './errors.ts';
 import { listenerOf, type Listen } from './listen.ts';
 import { closeConnectionOf, sessionIdOf } from './pools.ts';
-import { LOCAL_TIME_TYPES } from './postgres-dates.ts';
 import { isReadOnly, isUnconfirmedNotice, unconfirmedError } from './postgres-errors.ts';
 import { isForeignParameter, splitHosts } from './postgres-url.ts';
 import { Preparer, withoutPreparing, type Unsafe } from './prepared.ts';
@@ -186,7 +185,6 @@ export class PostgresClient {
       backoff: (retries) => (this.#backoff = { ms: backOffMs(RECONNECT_BACKOFF, retries + 1, random) }).ms / 1000,
       prepare: this.#options.prepares === true, // `unsafe` still prepares only when it is asked to
       fetch_types: false,
-      types: LOCAL_TIME_TYPES,
       ...(hosts.length > 1 && { target_session_attrs: 'primary' }),
       ...(ssl !== undefined && { ssl }),
     });

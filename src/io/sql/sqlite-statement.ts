@@ -102,11 +102,9 @@ function toParameter(key: number | string, value: unknown, isLibsql: boolean): u
     case 'string':
       return isLibsql && value.includes('\0') ? refuse('free of NUL, where libsql cuts a string; pass bytes') : value;
     case 'number':
-      if (Number.isNaN(value)) refuse('a number that SQLite can store, or null');
-      // The drivers bind every number as a float, which a text column stores as '3000.0'.
-      return Number.isSafeInteger(value) ? BigInt(value) : value;
+      return Number.isNaN(value) ? refuse('a number that SQLite can store, or null') : value;
     case 'boolean':
-      return BigInt(value);
+      return Number(value);
     case 'bigint':
       return BigInt.asIntN(64, value) === value ? value : refuse('a signed 64-bit integer');
     default:

@@ -23,16 +23,16 @@ const [MAX, BYTES] = [2n ** 63n - 1n, Buffer.from([0, 1, 255])];
 /** A parameter, the value that comes back, and its type in SQLite. */
 const STORED: readonly (readonly [string, unknown, unknown, string])[] = [
   ['a string', "it's ? 😀", "it's ? 😀", 'text'],
-  ['an integer', 3000, 3000, 'integer'],
-  ['the largest safe integer', 2 ** 53 - 1, 2 ** 53 - 1, 'integer'],
+  ['an integer', 3000, 3000, 'real'],
+  ['the largest safe integer', 2 ** 53 - 1, 2 ** 53 - 1, 'real'],
   ['a number above the safe integers', 1e30, 1e30, 'real'],
   ['a fraction', -1.5, -1.5, 'real'],
   ['Infinity', Infinity, Infinity, 'real'],
   ['a small bigint', 7n, 7, 'integer'],
   ['the largest bigint', MAX, MAX, 'integer'],
   ['the smallest bigint', -MAX - 1n, -MAX - 1n, 'integer'],
-  ['true', true, 1, 'integer'],
-  ['false', false, 0, 'integer'],
+  ['true', true, 1, 'real'],
+  ['false', false, 0, 'real'],
   ['null', null, null, 'null'],
   ['undefined', undefined, null, 'null'],
   ['a Buffer', BYTES, BYTES, 'blob'],
@@ -130,10 +130,10 @@ describe.each(Object.entries(DRIVERS))('%s', (name, Sqlite) => {
       expect(await run('SELECT a, typeof(a) AS type FROM t')).toStrictEqual([{ a: expected, type }]);
     });
 
-    it('stores an integer in a text column without a fraction', async () => {
+    it('binds a whole number as a float, so that it matches the rows that the driver itself wrote', async () => {
       const run = setUp();
       await run('CREATE TABLE texts (a text)');
-      expect(await run('INSERT INTO texts VALUES (?) RETURNING a', [3000])).toEqual([{ a: '3000' }]);
+      expect(await run('INSERT INTO texts VALUES (?) RETURNING a', [3000])).toEqual([{ a: '3000.0' }]);
     });
 
     it('returns a string with NUL whole, or refuses it on libsql, which would cut it', async () => {

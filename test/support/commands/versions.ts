@@ -70,7 +70,7 @@ const VERSIONS: Readonly<Record<string, Version>> = {
     tests: [...SQL, 'stream/sql/transactions.'],
     env: { TEST_DATABASES: 'mariadb' },
   },
-  'postgres-4.0': { install: driver('postgres@4.0.0', 'postgres'), tests: [APP, 'app/postgres-dates.'] },
+  'postgres-4.0': { install: driver('postgres@4.0.0', 'postgres'), tests: [APP] },
   'mysql2-3.0': { install: driver('mysql2@3.0.0', 'mysql2/promise'), tests: SQL, env: { TEST_DATABASES: 'mariadb' } },
   'ioredis-5': { install: driver('ioredis@5.11.1', 'ioredis'), tests: REDIS },
   'libsql-0.4': { install: driver('libsql@0.4.7', 'libsql'), tests: SQLITE },
