@@ -39,7 +39,7 @@ export default {
         '*.{ts,js}',
       ],
       // Tests and scripts load or run them by name.
-      ignoreDependencies: ['yjs', '@automerge/automerge', 'typescript-least', 'terser'],
+      ignoreDependencies: ['yjs', '@automerge/automerge', 'typescript-least', 'terser', 'better-sqlite3'],
     },
     bench: {
       entry: ['suites/*.ts', 'compare/release.js', 'proxy/{program.js,fetching.ts}'],

@@ -54,7 +54,7 @@ function encodeKey(key: string): string {
   for (const byte of encoder.encode(key)) {
     const character = String.fromCharCode(byte);
     const isPlain = byte === SLASH ? previous !== SLASH : UNESCAPED_CHARACTER.test(character);
-    encoded += isPlain ? character : `.${byte.toString(16).padStart(2, '0')}`;
+    encoded += isPlain ? character : `.${Uint8Array.of(byte).toHex()}`;
     previous = byte;
   }
   return encoded;

@@ -1,3 +1,4 @@
+/* eslint-disable no-restricted-syntax -- the store's bytes are binary strings, which `btoa` and `atob` convert directly */
 import { QuorateError } from '../../../base/core/errors.ts';
 import { sizeOf } from './responses.ts';
 import { malformed } from './errors.ts';
