@@ -35,8 +35,9 @@ export function platformFetch(input: string | URL | Request, init?: RequestInit,
   const dispatcher = globalDispatcher(2);
   const hasOwnDispatcher = (init as { readonly dispatcher?: unknown } | undefined)?.dispatcher !== undefined;
   if (dispatcher === undefined || dispatcher.isMockActive === true || hasOwnDispatcher) return send(input, init);
-  // Not enumerable, so that a mock sees equal arguments, and a wrapper that copies `init` keeps its own dispatcher.
-  const property = { value: HTTP1_DISPATCHER, enumerable: false, writable: true, configurable: true };
+  // Hidden, so that a mock sees equal arguments, and a wrapper that copies `init` keeps its own dispatcher. The wrapper of
+  // Next.js copies `init` and has no dispatcher, so it must see ours.
+  const property = { value: HTTP1_DISPATCHER, enumerable: '__nextPatched' in send, writable: true, configurable: true };
   return send(input, Object.defineProperty({ ...init }, 'dispatcher', property));
 }
 

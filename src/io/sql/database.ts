@@ -214,9 +214,9 @@ export class Database {
   }
 
   /**
-   * Runs `work` on a dedicated connection, without a transaction. Its statements run one after another. If
-   * `autocommit` is off in MariaDB or MySQL, they are committed when `work` returns,
-   * and rolled back when `work` throws.
+   * Runs `work` on a dedicated connection, without a transaction. Its statements run one after another, and the call
+   * ends only after the last one, unless `work` discards the connection. If `autocommit` is off in MariaDB or MySQL,
+   * they are committed when `work` returns, and rolled back when `work` throws.
    *
    * @param work - runs statements with `query`; calling `discard` closes the connection afterwards instead of reusing
    * it

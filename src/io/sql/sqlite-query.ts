@@ -3,6 +3,7 @@ import { classifySqlError } from './errors.ts';
 import type { DriverQuery, Row } from './query.ts';
 import {
   argumentsFor,
+  countChanges,
   parseStatement,
   returnsRows,
   rowReader,
@@ -64,7 +65,7 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
     const statement: PreparedStatement = cached?.statement ?? handle.prepare(parsed.text);
     const args = argumentsFor(statement, parsed, values);
     const hasRows = cached === undefined && returnsRows(statement);
-    const run = (): unknown => (hasRows ? readRows(statement, args) : summarize(text, statement.run(...args)));
+    const run = (): unknown => (hasRows ? readRows(statement, args) : summarize(text, countChanges(statement, args)));
     prepared.delete(text); // LRU order: re-added at the end, and only on success
     try {
       const result = run();
@@ -82,9 +83,8 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
 }
 
 /** Counts the changed rows. After a statement such as CREATE, some drivers repeat the count of the previous write. */
-function summarize(text: string, result: unknown): object {
-  const { changes } = Object(result) as Row;
-  return changes === undefined ? {} : { changes: isDataStatement(text) ? Number(changes) : 0 };
+function summarize(text: string, changes: number | undefined): object {
+  return changes === undefined ? {} : { changes: isDataStatement(text) ? changes : 0 };
 }
 
 /** Runs a statement so that it has no effect: a read reaches its end, and a write fails at once. */

@@ -37,6 +37,9 @@ const TOKEN = /* @__PURE__ */ (() =>
 const COMMENTS = /* @__PURE__ */ new RegExp(COMMENT, 'g');
 const TRIGGER = /^[\s;]*(?:EXPLAIN\s+(?:QUERY\s+PLAN\s+)?)?CREATE\s+(?:TEMP(?:ORARY)?\s+)?TRIGGER\b/i;
 
+/** An object may give a named value with or without the sign of its placeholder. */
+const NAME_PREFIXES = ['', ':', '@', '$'];
+
 const withoutComments = (text: string): string => text.replace(COMMENTS, ' ');
 const isBlank = (text: string): boolean => /^[\s;]*$/.test(withoutComments(text));
 
@@ -86,8 +89,10 @@ export function argumentsFor(
   if (values.length !== count)
     throw new InvalidOptionError('the number of SQL values', values.length, isNamed ? '1: an object' : `${count}`);
   const parameters = keys.map((key) => {
-    const [holder, field] = isNamed ? [Object(values[0]) as object, key] : [values, Number(key) - 1];
-    if (isNamed ? typeof key === 'number' || !(field in holder) : !(Number(field) >= 0))
+    const holder = isNamed ? (Object(values[0]) as object) : values;
+    const field =
+      typeof key === 'number' ? key - 1 : NAME_PREFIXES.map((sign) => sign + key).find((name) => name in holder);
+    if (field === undefined || field === -1 || isNamed === (typeof key === 'number'))
       throw new InvalidOptionError(`SQL parameter ${key}`, undefined, 'among the values');
     return toParameter(key, Reflect.get(holder, field), prepared.stmt !== undefined);
   });
@@ -129,6 +134,13 @@ function toBuffer(value: unknown): Uint8Array | undefined {
 /** Whether a statement returns rows. If a custom handle does not say, its `all` must run any statement. */
 export const returnsRows = (prepared: PreparedStatement): boolean =>
   prepared.reader ?? prepared.columns?.().length !== 0;
+
+/** Runs a statement that returns no rows. Returns the count of changed rows, unless a custom handle has none. */
+export function countChanges(prepared: PreparedStatement, args: readonly unknown[]): number | undefined {
+  prepared.setReadBigInts?.(true); // or `node:sqlite` throws after the write, if the last row id is too large for a number
+  const { changes } = Object(prepared.run(...args)) as { readonly changes?: number | bigint };
+  return changes === undefined ? undefined : Number(changes);
+}
 
 const MAX_SAFE = /* @__PURE__ */ BigInt(Number.MAX_SAFE_INTEGER);
 

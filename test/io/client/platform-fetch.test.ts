@@ -157,4 +157,10 @@ describe('platformFetch', () => {
     replaceFetch(async (_, init) => Response.json({ dispatcher: 'proxy', ...init }));
     expect(await textOf(platformFetch('https://localhost/'))).toBe('{"dispatcher":"proxy"}');
   });
+
+  it('passes its dispatcher through the `fetch` of Next.js, which copies `init`', async () => {
+    replaceFetch(async (_, init) => Response.json(Object.keys({ ...init })));
+    Object.assign(globalThis.fetch, { __nextPatched: true });
+    expect(await textOf(platformFetch('https://localhost/'))).toBe('["dispatcher"]');
+  });
 });

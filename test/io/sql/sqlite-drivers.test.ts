@@ -136,6 +136,19 @@ describe.each(Object.entries(DRIVERS))('%s', (name, Sqlite) => {
       expect(await run('INSERT INTO texts VALUES (?) RETURNING a', [3000])).toEqual([{ a: '3000.0' }]);
     });
 
+    it('writes after it has stored a row id that a number would round', async () => {
+      const run = setUp();
+      await run('CREATE TABLE ids (id integer PRIMARY KEY)');
+      await run('INSERT INTO ids VALUES (?)', [MAX]);
+      await run('DELETE FROM ids');
+      expect(await run('SELECT id FROM ids')).toEqual([]);
+    });
+
+    it('takes named values with or without their prefix', async () => {
+      const values = { ':a': 1, '@b': 2, $c: 3, d: 4 };
+      expect(await setUp()('SELECT :a + @b + $c + :d AS sum', [values])).toEqual([{ sum: 10 }]);
+    });
+
     it('returns a string with NUL whole, or refuses it on libsql, which would cut it', async () => {
       const rows = setUp()('SELECT ? AS a', ['a\0b']);
       if (name === 'libsql') await expect(rows).rejects.toMatchObject({ code: 'invalid-option' });

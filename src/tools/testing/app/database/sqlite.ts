@@ -7,6 +7,7 @@ import type { Cancel } from '../../../../base/core/clock.ts';
 import { systemClock } from '../../../../base/core/system.ts';
 import {
   argumentsFor,
+  countChanges,
   parseStatement,
   rowReader,
   type ParsedStatement,
@@ -91,7 +92,7 @@ export class SqliteBackend implements Backend {
     this.#prepared.delete(key); // libsql cannot reuse a statement that has failed
     const args = argumentsFor(prepared, parsed, values);
     const rows = fields.length > 0 ? this.#readRows(prepared, args) : [];
-    const rowCount = fields.length > 0 ? rows.length : Number(prepared.run(...args).changes);
+    const rowCount = fields.length > 0 ? rows.length : countChanges(prepared, args)!;
     if (this.#isSimulated) evictOldest(this.#prepared.set(key, [prepared, fields, parsed]), MAX_PREPARED);
     const channel = /^(INSERT|UPDATE|DELETE)$/.test(command) && rowCount > 0 ? ENGINE_TABLE.exec(text)?.[0] : undefined;
     if (channel !== undefined) this.onNotification?.(channel, '');
