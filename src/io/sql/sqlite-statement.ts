@@ -2,7 +2,6 @@
  * Makes the three SQLite drivers agree on statements, parameters and rows. On their own, they variously ignore a second
  * statement, bind NULL for a missing value, take an object for named parameters, spread an array, and round integers.
  */
-import { isBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 
 /** A prepared statement of `node:sqlite`, `better-sqlite3` or `libsql`. */
@@ -21,7 +20,10 @@ export interface PreparedStatement {
 
 /** One statement, ready for any driver. */
 export interface ParsedStatement {
-  /** Has only `?` placeholders, the one kind that all drivers bind alike. Empty if there is no statement. */
+  /**
+   * Has only `?` placeholders, the one kind that all drivers bind alike. A comment after each keeps its original form for
+   * {@link restoreColumnName}. Empty if there is no statement.
+   */
   readonly text: string;
   /** For each placeholder, the position of its value, counted from 1, or its name. */
   readonly keys: readonly (number | string)[];
@@ -54,7 +56,7 @@ export function parseStatement(source: string): ParsedStatement {
       const key = name === '' ? highest + 1 : /^[?$]\d+$/.test(placeholder) ? Number(name) : name;
       if (typeof key === 'number') highest = Math.max(highest, key);
       keys.push(key);
-      text += `${source.slice(copiedTo, index)}?`;
+      text += source.slice(copiedTo, index) + (placeholder === '?' ? '?' : `?/*${placeholder}*/`);
       copiedTo = index + token.length;
     } else if (token === ';') {
       const code = withoutComments(source.slice(0, index));
@@ -125,11 +127,14 @@ function toParameter(key: number | string, value: unknown, isLibsql: boolean): u
 function toBuffer(value: unknown): Uint8Array | undefined {
   // eslint-disable-next-line no-restricted-globals -- every runtime with a SQLite driver has it
   const { Buffer } = globalThis;
-  if (isBytes(value)) return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+  if (ArrayBuffer.isView(value)) return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
   // `instanceof` fails in Jest, where the driver's objects come from another realm.
   const isArrayBuffer = Object.prototype.toString.call(value) === '[object ArrayBuffer]';
   return isArrayBuffer ? Buffer.from(value as ArrayBuffer) : undefined;
 }
+
+/** SQLite names a column after the text of its expression, in which {@link parseStatement} has replaced placeholders. */
+export const restoreColumnName = (name: string): string => name.replace(/\?\/\*([?:@$][^*]+)\*\//g, '$1');
 
 /** Whether a statement returns rows. If a custom handle does not say, its `all` must run any statement. */
 export const returnsRows = (prepared: PreparedStatement): boolean =>
@@ -161,11 +166,14 @@ export function rowReader(handle: {
   return (prepared, args) => {
     prepared.setReadBigInts?.(true);
     prepared.safeIntegers?.(true);
-    return (prepared.all(...args) as object[]).map((driverRow) => {
+    const rows = prepared.all(...args) as object[];
+    const needsRenaming = Object.keys(rows[0] ?? {}).some((column) => column.includes('?/*'));
+    return rows.map((driverRow) => {
       if (Array.isArray(driverRow)) return driverRow.map(toValue);
       const row: Record<string, unknown> = { ...driverRow };
       for (const column in row) row[column] = toValue(row[column]);
-      return row;
+      if (!needsRenaming) return row;
+      return Object.fromEntries(Object.entries(row).map(([column, value]) => [restoreColumnName(column), value]));
     });
   };
 }

@@ -144,6 +144,15 @@ describe.each(Object.entries(DRIVERS))('%s', (name, Sqlite) => {
       expect(await run('SELECT id FROM ids')).toEqual([]);
     });
 
+    it('names a column after its expression, with the placeholders as they were written', async () => {
+      const rows = await setUp()('SELECT 1 + $1, 1 + $2, ?2', [10, 20]);
+      expect(rows).toStrictEqual([{ '1 + $1': 11, '1 + $2': 21, '?2': 20 }]);
+    });
+
+    it('stores any typed array as its bytes', async () => {
+      expect(await setUp()('SELECT hex(?) AS hex', [Float32Array.of(0, 1).subarray(1)])).toEqual([{ hex: '0000803F' }]);
+    });
+
     it('takes named values with or without their prefix', async () => {
       const values = { ':a': 1, '@b': 2, $c: 3, d: 4 };
       expect(await setUp()('SELECT :a + @b + $c + :d AS sum', [values])).toEqual([{ sum: 10 }]);

@@ -9,6 +9,7 @@ import {
   argumentsFor,
   countChanges,
   parseStatement,
+  restoreColumnName,
   rowReader,
   type ParsedStatement,
   type PreparedStatement,
@@ -158,7 +159,10 @@ export class SqliteBackend implements Backend {
 
   #prepare({ text, rowMode }: Statement): [Prepared, StatementResult['fields']] {
     const prepared = this.driver.prepare(this.#isSimulated ? withSimulatedTime(text) : text) as Prepared;
-    const fields = prepared.reader === false ? [] : prepared.columns();
+    const fields =
+      prepared.reader === false
+        ? []
+        : prepared.columns().map((column) => ({ ...column, name: restoreColumnName(column.name) }));
     if (rowMode === 'array' && fields.length > 0) {
       prepared.raw?.(true);
       prepared.setReturnArrays?.(true);
