@@ -163,4 +163,31 @@ describe('platformFetch', () => {
     Object.assign(globalThis.fetch, { __nextPatched: true });
     expect(await textOf(platformFetch('https://localhost/'))).toBe('["dispatcher"]');
   });
+
+  it('lets a wrapper around `fetch` assign its own dispatcher', async () => {
+    replaceFetch(async (_, init) =>
+      Response.json(Reflect.get(Object.assign(init!, { dispatcher: 'proxy' }), 'dispatcher')),
+    );
+    expect(await textOf(platformFetch('https://localhost/'))).toBe('"proxy"');
+  });
+
+  it("does not modify the caller's `init`", async () => {
+    replaceFetch(async () => new Response());
+    const init = { method: 'PUT' };
+    await platformFetch('https://localhost/', init);
+    expect(Reflect.ownKeys(init)).toEqual(['method']);
+  });
+});
+
+describe('the `fetch` option', () => {
+  it('keeps the global `fetch` that it was given, even if the global is replaced later', async () => {
+    const api = balance((await serve()).url, { fetch });
+    replaceFetch(async () => new Response('replaced'));
+    expect(await textOf(api.fetch('/'))).not.toBe('replaced');
+  });
+
+  it('passes no dispatcher to a custom function, which may have its own', async () => {
+    const api = balance('https://localhost', { fetch: async (_, init) => Response.json('dispatcher' in init!) });
+    expect(await textOf(api.fetch('/'))).toBe('false');
+  });
 });

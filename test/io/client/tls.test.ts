@@ -24,6 +24,10 @@ describe("a store's `tls` option", () => {
     expect(checkEngineTls({ servername: '10.0.0.1.example' })).toEqual({ servername: '10.0.0.1.example' });
   });
 
+  it('refuses a `servername` that is not a string', () => {
+    expect(() => checkEngineTls({ servername: true as never })).toThrow(/tls\.servername/);
+  });
+
   it('refuses a certificate without its key', () => {
     expect(() => checkEngineTls({ cert: pemBlock('CERTIFICATE') })).toThrow(/tls\.key/);
   });

@@ -62,4 +62,23 @@ describe('mysql2', () => {
     await database.connection(async () => {});
     expect(log).toHaveBeenCalledWith('warn', expect.anything(), expect.objectContaining({ code: 'unreadable-rows' }));
   });
+
+  it('causes no warning with ordinary rows', async () => {
+    const { database, log } = setUp({ length: 1 });
+    await database.connection(async () => {});
+    expect(log).not.toHaveBeenCalled();
+  });
+
+  it('is refused again if the pool returns the same connection', async () => {
+    const { database } = setUp({ length: 2 });
+    await database.connection(async () => {}).catch(() => {});
+    await expect(database.connection(async () => {})).rejects.toMatchObject(refusalOf('mysql2'));
+  });
+});
+
+it.each([
+  ['a client from postgres 4', { reserve() {}, file() {}, stats() {} }],
+  ['a custom pool with `reserve`', { reserve() {} }],
+])('`postgresDatabase` accepts %s', (_, pool) => {
+  expect(() => postgresDatabase(pool as never)).not.toThrow();
 });

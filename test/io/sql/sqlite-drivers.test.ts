@@ -5,6 +5,7 @@ import Libsql from 'libsql';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { affectedRows, sqliteDatabase, type SqliteHandle } from '../../../src/entries/sql.ts';
 import { classifySqlError, isForbidden, isPermanent } from '../../../src/io/sql/errors.ts';
+import { rowReader } from '../../../src/io/sql/sqlite-statement.ts';
 import { SqliteBackend } from '../../../src/tools/testing/app/database/sqlite.ts';
 import { temporaryDirectory } from '../storage/temporary-journal.ts';
 
@@ -271,4 +272,50 @@ describe.each(Object.entries(DRIVERS))('%s', (name, Sqlite) => {
       expect(await other.run('SELECT a FROM t')).toEqual([{ a: 0 }, { a: 5 }]);
     },
   );
+
+  it('binds `?` to the value after the highest numbered parameter before it', async () => {
+    expect(await open().run('SELECT ?2 AS a, ?1 AS b, ? AS c', [1, 2, 3])).toEqual([{ a: 2, b: 1, c: 3 }]);
+  });
+
+  it('binds NULL for a named value that is `undefined`', async () => {
+    expect(await open().run('SELECT :a AS a', [{ a: undefined }])).toEqual([{ a: null }]);
+  });
+
+  it('binds a parameter between two block comments', async () => {
+    expect(await open().run('SELECT /* first */ ? AS a /* second */', ['x'])).toEqual([{ a: 'x' }]);
+  });
+
+  it.each([
+    ['is not temporary', TRIGGER.replace('TEMP ', '')],
+    ['is in lower case', TRIGGER.toLowerCase()],
+    ['follows a comment', `-- copies\n${TRIGGER}`],
+  ])('creates a trigger that %s', async (_, text) => {
+    const { run } = open();
+    await run(text);
+    expect(await run('INSERT INTO t (a) VALUES (1)').then(() => run('SELECT a FROM t'))).toEqual([{ a: 2 }]);
+  });
+
+  it('refuses a statement after a trigger that ends in lower case', async () => {
+    const text = `${TRIGGER.replace(/END$/, 'end')}; INSERT INTO t VALUES (1, 2)`;
+    await expect(open().run(text)).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
+  it.each([
+    [2n ** 53n - 1n, 2 ** 53 - 1],
+    [2n ** 53n, 2n ** 53n],
+    [1n - 2n ** 53n, 1 - 2 ** 53],
+    [-(2n ** 53n), -(2n ** 53n)],
+  ])('returns the integer %s as a number only if it is safe', async (stored, expected) => {
+    expect(await open().run('SELECT ? AS a', [stored])).toEqual([{ a: expected }]);
+  });
+});
+
+it('`rowReader` returns safe integers as numbers in rows that are arrays', () => {
+  using handle = new DatabaseSync(':memory:', { returnArrays: true });
+  expect(rowReader(handle)(handle.prepare('SELECT 1, 2'), [])).toEqual([[1, 2]]);
+});
+
+it('a custom handle returns rows even if its statements have neither `reader` nor `columns`', async () => {
+  const database = sqliteDatabase({ prepare: () => ({ all: () => [{ a: 'x' }], run() {} }) });
+  expect(await database.connection((query) => query('SELECT a FROM t'))).toEqual([{ a: 'x' }]);
 });

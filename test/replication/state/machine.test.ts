@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.ts';
 import { plainCommand } from '../../../src/entries/host/sessions.ts';
 import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.ts';
@@ -389,4 +389,10 @@ describe('a command', () => {
   it('may have 255 arguments', () => {
     expect(new StateLog(odd).call('count', ...new Array<number>(255).fill(0))).toBe(255);
   });
+});
+
+it('a command runs in a runtime without `Temporal`, such as Cloudflare Workers', () => {
+  vi.stubGlobal('Temporal', undefined);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  expect(new StateLog(defineState({ n: counter() }, { add: ({ n }) => n.add() })).call('add')).toBe(1);
 });

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { write } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { ServerResponse, type IncomingMessage } from 'node:http';
+import { syncBuiltinESMExports } from 'node:module';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { uptime } from 'node:os';
 // eslint-disable-next-line no-restricted-imports -- they are virtual here
@@ -307,4 +308,36 @@ it('`randomFillSync` in a test app fills only the given range of elements', asyn
   await using world = await openTestApp({ ...singleMember, seed: 1 });
   const words = await world.runOn('a', () => [...randomFillSync(new Uint32Array(4), 1, 2)]);
   expect(words.map((word) => word !== 0)).toEqual([false, true, true, false]);
+});
+
+it('`Temporal.Now` in a test app uses the time zone of the system by default', async () => {
+  const spy = vi.spyOn(Temporal.Now, 'timeZoneId').mockReturnValue('Asia/Tokyo');
+  onTestFinished(() => spy.mockRestore());
+  await using _ = await openTestApp(singleMember);
+  expect(Temporal.Now.zonedDateTimeISO().timeZoneId).toBe('Asia/Tokyo');
+});
+
+it.each(['plainDateISO', 'plainTimeISO'] as const)(
+  '`Temporal.Now.%s` in a test app uses the given time zone',
+  async (name) => {
+    await using _ = await openTestApp(singleMember);
+    expect(Temporal.Now[name]('+13:00').toString()).not.toBe(Temporal.Now[name]('-12:00').toString());
+  },
+);
+
+it.each(['mark', 'measure'] as const)('`performance.%s` in a test app keeps its `detail`', async (name) => {
+  await using _ = await openTestApp(singleMember);
+  const options = { start: 0, detail: 7 };
+  expect(performance[name]('entry', options).detail).toBe(7);
+});
+
+it('a test app does not add a function that the runtime lacks', async () => {
+  const throttle = Object.getOwnPropertyDescriptor(util, 'throttle')!;
+  Reflect.deleteProperty(util, 'throttle');
+  onTestFinished(() => {
+    Object.defineProperty(util, 'throttle', throttle);
+    syncBuiltinESMExports();
+  });
+  await using _ = await openTestApp(singleMember);
+  expect('throttle' in util).toBe(false);
 });
