@@ -63,6 +63,7 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
     if (parsed.text === '') return [];
     if (control !== undefined && handle.exec) return void handle.exec(text);
     const statement: PreparedStatement = cached?.statement ?? handle.prepare(parsed.text);
+    statement.setReturnArrays?.(false); // a handle with `returnArrays` would otherwise return rows without names
     const args = argumentsFor(statement, parsed, values);
     const hasRows = cached === undefined && returnsRows(statement);
     const run = (): unknown => (hasRows ? readRows(statement, args) : summarize(text, countChanges(statement, args)));

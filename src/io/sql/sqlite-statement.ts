@@ -12,6 +12,8 @@ export interface PreparedStatement {
   columns?(): readonly unknown[];
   /** Only in `node:sqlite`. */
   setReadBigInts?(isOn: boolean): unknown;
+  /** Only in `node:sqlite`. */
+  setReturnArrays?(isOn: boolean): unknown;
   /** Not in `node:sqlite`. */
   safeIntegers?(isOn: boolean): unknown;
   /** Only in `libsql`. */

@@ -39,7 +39,7 @@ it('Jest passes with the settings of NestJS 11, on real and fake timers', async 
 
 it('Jest passes with the settings of NestJS 10, which also check the types', async () => {
   const tsconfig = join(project, 'tsconfig.nest10.json');
-  const compilerOptions = { module: 'commonjs', target: 'ES2021', skipLibCheck: true };
+  const compilerOptions = { module: 'commonjs', target: 'ES2021', skipLibCheck: true, types: ['jest', 'node'] };
   writeFileSync(tsconfig, JSON.stringify({ compilerOptions }));
   const transform = JSON.stringify({ '^.+\\.(t|j)s$': ['ts-jest', { tsconfig }] });
   expect(await jest(['memory:'], '--transform', transform)).toMatchObject({ ...PASSED, numPassedTestSuites: 3 });
@@ -63,6 +63,14 @@ it('under "module": "node16", a class has the same type in CommonJS and in ES mo
   const imports = `import { HashRing } from 'quorate/hashing';\n`;
   writeFileSync(join(project, 'a.cts'), `${imports}export const ring = new HashRing(['a']);`);
   writeFileSync(join(project, 'b.mts'), `${imports}import { ring } from './a.cjs';\nring satisfies HashRing;`);
-  const args = ['node_modules/typescript/bin/tsc', '--noEmit', '--strict', '--skipLibCheck', '--module', 'node16'];
+  const args = [
+    'node_modules/typescript/bin/tsc',
+    '--ignoreConfig',
+    '--noEmit',
+    '--strict',
+    '--skipLibCheck',
+    '--module',
+    'node16',
+  ];
   expect(run(project, process.execPath, [...args, 'b.mts'])).toBe('');
 });

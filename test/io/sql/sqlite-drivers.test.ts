@@ -315,6 +315,12 @@ it('`rowReader` returns safe integers as numbers in rows that are arrays', () =>
   expect(rowReader(handle)(handle.prepare('SELECT 1, 2'), [])).toEqual([[1, 2]]);
 });
 
+it('a handle with `returnArrays` returns every row, as an object', async () => {
+  using handle = new DatabaseSync(':memory:', { returnArrays: true });
+  const rows = await sqliteDatabase(handle).connection((query) => query('SELECT 1 AS a UNION SELECT 2'));
+  expect(rows).toEqual([{ a: 1 }, { a: 2 }]);
+});
+
 it('a custom handle returns rows even if its statements have neither `reader` nor `columns`', async () => {
   const database = sqliteDatabase({ prepare: () => ({ all: () => [{ a: 'x' }], run() {} }) });
   expect(await database.connection((query) => query('SELECT a FROM t'))).toEqual([{ a: 'x' }]);
