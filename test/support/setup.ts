@@ -1,5 +1,5 @@
 // Vitest loads this file again for each test file. What it imports is loaded once in each worker.
-import './replaced-packages.ts';
+import './package-aliases.ts';
 import { prepareFile } from './hooks.ts';
 
 prepareFile();

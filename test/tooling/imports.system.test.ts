@@ -1,12 +1,13 @@
 import { resolve } from 'node:path';
 import { build } from 'esbuild';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { entries } from '../../scripts/entries.js';
 import * as root from '../../src/index.ts';
 import { isThorough } from '../support/budget.ts';
 import { run } from './installed-package.ts';
 import { portable } from './portable-entries.ts';
 import { typeErrors } from './type-errors.ts';
+import { UserProject } from './user-project.ts';
 
 beforeAll(() => void run('.', process.execPath, ['scripts/build/when-needed.js']), 600_000);
 
@@ -40,6 +41,13 @@ it.each(await sharedNames())(
 it('the types of all entries compile without `skipLibCheck`, although their `@internal` parts are stripped', () => {
   const options = ['--ignoreConfig', '--strict', '--module', 'nodenext', '--types', 'node'];
   expect(typeErrors('.', [...options, ...entries.map(({ key }) => `dist/${key}.d.ts`)])).toEqual([]);
+});
+
+it('a class whose constructor is `@internal` has no public constructor', () => {
+  const user = new UserProject();
+  onTestFinished(() => user.close());
+  const program = "import { Secret } from 'quorate/config';\nnew Secret<string>();";
+  expect(user.diagnose(new Map([['main.ts', program]])).join()).toContain('is protected');
 });
 
 describe('with neither @types/node nor `skipLibCheck`', () => {

@@ -13,8 +13,8 @@ it.each([
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const [port] = await freePorts(1);
   const program = `
-    import { defineState, map } from './src/entries/state.js';
-    import { openMember } from './src/entries/state/node.js';
+    import { defineState, map } from './src/entries/state.ts';
+    import { openMember } from './src/entries/state/node.ts';
     const state = defineState({ orders: map() }, { put: ({ orders }, id, order) => orders.set(id, order) });
     const end = (text) => (console.log(text), process.exit());
     const log = (level, text) => text.includes('heap') && end(text);
