@@ -24,7 +24,7 @@ describe.runIf(isInstalled('consul'))('a store on Consul', () => {
     port: () => server.port,
     open: (port, options) => connectConsul({ endpoints: urlOf(port), prefix: 'faults/', minTtlMs, ...options }),
     program: (port) => `
-      import { connectConsul } from './src/entries/coordination/consul.js';
+      import { connectConsul } from './src/entries/coordination/consul.ts';
       const store = await connectConsul({ endpoints: '${urlOf(port)}' });`,
   });
 });

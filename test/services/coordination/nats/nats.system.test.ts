@@ -32,7 +32,7 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
     port: () => server.port,
     open: (port, options) => open({ servers: urlOf(port), bucket: 'faults', ...options }),
     program: (port) => `
-      import { connectNats } from './src/entries/coordination/nats.js';
+      import { connectNats } from './src/entries/coordination/nats.ts';
       const store = await connectNats({ servers: '${urlOf(port)}' });`,
   });
 

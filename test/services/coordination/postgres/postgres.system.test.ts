@@ -38,7 +38,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
     port: () => server.port,
     open: (port, options) => open({ url: urlOf(port), schema: 'faults', ...options }),
     program: (port) => `
-      import { connectPostgres } from './src/entries/coordination/postgres.js';
+      import { connectPostgres } from './src/entries/coordination/postgres.ts';
       const store = await connectPostgres({ url: '${urlOf(port)}' });`,
   });
 

@@ -32,7 +32,7 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
     port: () => server.port,
     open: (port, options) => open({ url: urlOf(port), keyPrefix: 'faults:', ...options }),
     program: (port) => `
-      import { connectRedis } from './src/entries/coordination/redis.js';
+      import { connectRedis } from './src/entries/coordination/redis.ts';
       const store = await connectRedis({ url: '${urlOf(port)}' });`,
   });
 
