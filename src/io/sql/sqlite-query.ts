@@ -33,9 +33,13 @@ export interface SqliteHandle {
   };
 }
 
-/**
- * The cache size for prepared statements that return no rows. Preparing such a statement takes longer than running it.
- */
+interface CachedStatement {
+  readonly parsed: ParsedStatement;
+  /** Missing if the statement returns rows. It is then prepared each time, because its columns may change. */
+  readonly statement?: PreparedStatement;
+}
+
+/** The size of the statement cache. Parsing and preparing a statement can take longer than running it. */
 const MAX_PREPARED = 100;
 
 /**
@@ -46,7 +50,7 @@ const staysActive = (error: unknown): boolean => classifySqlError(error) === 'co
 
 /** Creates the function that runs statements on a handle. */
 export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknown }): DriverQuery {
-  const prepared = new Map<string, { readonly parsed: ParsedStatement; readonly statement: PreparedStatement }>();
+  const prepared = new Map<string, CachedStatement>();
   const readRows = rowReader(handle);
   let unfinished: (() => unknown) | undefined;
   return (text, values) => {
@@ -63,14 +67,13 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
     if (parsed.text === '') return [];
     if (control !== undefined && handle.exec) return void handle.exec(text);
     const statement: PreparedStatement = cached?.statement ?? handle.prepare(parsed.text);
-    statement.setReturnArrays?.(false); // a handle with `returnArrays` would otherwise return rows without names
     const args = argumentsFor(statement, parsed, values);
-    const hasRows = cached === undefined && returnsRows(statement);
+    const hasRows = cached ? cached.statement === undefined : returnsRows(statement);
     const run = (): unknown => (hasRows ? readRows(statement, args) : summarize(text, countChanges(statement, args)));
     prepared.delete(text); // LRU order: re-added at the end, and only on success
     try {
       const result = run();
-      if (!hasRows) prepared.set(text, { parsed, statement }); // queries are not cached: their columns may change
+      prepared.set(text, hasRows ? { parsed } : { parsed, statement });
       if (prepared.size > MAX_PREPARED) prepared.delete(prepared.keys().next().value!);
       return result;
     } catch (error) {

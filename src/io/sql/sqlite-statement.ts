@@ -9,13 +9,15 @@ export interface PreparedStatement {
   readonly reader?: boolean;
   all(...values: unknown[]): unknown;
   run(...values: unknown[]): unknown;
-  columns?(): readonly unknown[];
+  columns?(): readonly { readonly name: string }[];
   /** Only in `node:sqlite`. */
   setReadBigInts?(isOn: boolean): unknown;
   /** Only in `node:sqlite`. */
   setReturnArrays?(isOn: boolean): unknown;
   /** Not in `node:sqlite`. */
   safeIntegers?(isOn: boolean): unknown;
+  /** Not in `node:sqlite`. */
+  raw?(isOn: boolean): unknown;
   /** Only in `libsql`. */
   readonly stmt?: unknown;
 }
@@ -152,30 +154,33 @@ export function countChanges(prepared: PreparedStatement, args: readonly unknown
 const MAX_SAFE = /* @__PURE__ */ BigInt(Number.MAX_SAFE_INTEGER);
 
 /**
- * Creates the function that runs a statement of a handle, and returns its rows as plain objects, or as arrays if the
- * statement is set to. An integer is a bigint if a number would round it, or if the handle is set to return bigints.
+ * Creates the function that runs a statement of a handle, and returns its rows as plain objects or
+ * arrays. An integer is a bigint if a number would round it, or if the handle is set to return bigints.
  */
 export function rowReader(handle: {
   prepare(text: string): unknown;
-}): (prepared: PreparedStatement, args: readonly unknown[]) => unknown[] {
+}): (prepared: PreparedStatement, args: readonly unknown[], asArrays?: boolean) => unknown[] {
   let keepsBigInts: boolean | undefined;
   const toValue = (value: unknown): unknown => {
     if (typeof value === 'object') return value && (toBuffer(value) ?? value);
     if (typeof value !== 'bigint' || value > MAX_SAFE || value < -MAX_SAFE) return value;
-    keepsBigInts ??= ((handle.prepare('SELECT 1 AS n') as PreparedStatement).all() as { n: unknown }[])[0]!.n === 1n;
+    keepsBigInts ??= Object.values(((handle.prepare('SELECT 1') as PreparedStatement).all() as object[])[0]!)[0] === 1n;
     return keepsBigInts ? value : Number(value);
   };
-  return (prepared, args) => {
+  return (prepared, args, asArrays = false) => {
     prepared.setReadBigInts?.(true);
     prepared.safeIntegers?.(true);
-    const rows = prepared.all(...args) as object[];
-    const needsRenaming = Object.keys(rows[0] ?? {}).some((column) => column.includes('?/*'));
-    return rows.map((driverRow) => {
-      if (Array.isArray(driverRow)) return driverRow.map(toValue);
-      const row: Record<string, unknown> = { ...driverRow };
-      for (const column in row) row[column] = toValue(row[column]);
-      if (!needsRenaming) return row;
-      return Object.fromEntries(Object.entries(row).map(([column, value]) => [restoreColumnName(column), value]));
+    // Arrays, because the drivers create objects slowly, and without a prototype in `node:sqlite`.
+    prepared.setReturnArrays?.(true);
+    prepared.raw?.(true);
+    const rows = prepared.all(...args) as unknown[][];
+    if (!Array.isArray(rows[0])) return rows; // none, or the objects of a custom handle
+    if (asArrays) return rows.map((values) => values.map(toValue));
+    const names = prepared.columns!().map(({ name }) => restoreColumnName(name));
+    return rows.map((values) => {
+      const row: Record<string, unknown> = {};
+      for (let at = 0; at < names.length; at++) row[names[at]!] = toValue(values[at]);
+      return row;
     });
   };
 }

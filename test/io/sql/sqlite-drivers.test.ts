@@ -311,8 +311,8 @@ describe.each(Object.entries(DRIVERS))('%s', (name, Sqlite) => {
 });
 
 it('`rowReader` returns safe integers as numbers in rows that are arrays', () => {
-  using handle = new DatabaseSync(':memory:', { returnArrays: true });
-  expect(rowReader(handle)(handle.prepare('SELECT 1, 2'), [])).toEqual([[1, 2]]);
+  using handle = new DatabaseSync(':memory:');
+  expect(rowReader(handle)(handle.prepare('SELECT 1, 2'), [], true)).toEqual([[1, 2]]);
 });
 
 it('a handle with `returnArrays` returns every row, as an object', async () => {

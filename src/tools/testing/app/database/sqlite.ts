@@ -22,8 +22,6 @@ import type { TestSqliteHandle } from './types.ts';
 interface Prepared extends PreparedStatement {
   run(...values: unknown[]): { readonly changes: number | bigint };
   columns(): StatementResult['fields'];
-  raw?(isOn: boolean): unknown;
-  setReturnArrays?(isOn: boolean): unknown;
 }
 
 /** Matches quorate's own tables. A write to such a table sends a notification on a channel named after the table. */
@@ -81,20 +79,19 @@ export class SqliteBackend implements Backend {
     if (command !== 'SELECT' || /now|time|date|julianday|unixepoch/i.test(text)) this.#storeTime();
     if (isDdl) this.#prepared.clear();
     if (command === 'ROLLBACK') this.#storedTime = undefined;
-    const key = `${statement.rowMode} ${text}`;
-    const cached = this.#prepared.get(key);
+    const cached = this.#prepared.get(text);
     const isScript = values.length === 0 && (isDdl || transactionControlOf(text) !== undefined);
     const parsed = isScript ? undefined : (cached?.[2] ?? parseStatement(text));
     if (!parsed?.text) {
       this.driver.exec(text);
       return { command, rowCount: null, rows: [], fields: [] };
     }
-    const [prepared, fields] = cached ?? this.#prepare({ ...statement, text: parsed.text });
-    this.#prepared.delete(key); // libsql cannot reuse a statement that has failed
+    const [prepared, fields] = cached ?? this.#prepare(parsed.text);
+    this.#prepared.delete(text); // libsql cannot reuse a statement that has failed
     const args = argumentsFor(prepared, parsed, values);
-    const rows = fields.length > 0 ? this.#readRows(prepared, args) : [];
+    const rows = fields.length > 0 ? this.#readRows(prepared, args, statement.rowMode === 'array') : [];
     const rowCount = fields.length > 0 ? rows.length : countChanges(prepared, args)!;
-    if (this.#isSimulated) evictOldest(this.#prepared.set(key, [prepared, fields, parsed]), MAX_PREPARED);
+    if (this.#isSimulated) evictOldest(this.#prepared.set(text, [prepared, fields, parsed]), MAX_PREPARED);
     const channel = /^(INSERT|UPDATE|DELETE)$/.test(command) && rowCount > 0 ? ENGINE_TABLE.exec(text)?.[0] : undefined;
     if (channel !== undefined) this.onNotification?.(channel, '');
     return { command, rowCount, rows, fields };
@@ -157,16 +154,12 @@ export class SqliteBackend implements Backend {
     this.driver.exec(`UPDATE quorate_test_clock SET now = '${new Date(now).toISOString()}'`);
   }
 
-  #prepare({ text, rowMode }: Statement): [Prepared, StatementResult['fields']] {
+  #prepare(text: string): [Prepared, StatementResult['fields']] {
     const prepared = this.driver.prepare(this.#isSimulated ? withSimulatedTime(text) : text) as Prepared;
     const fields =
       prepared.reader === false
         ? []
         : prepared.columns().map((column) => ({ ...column, name: restoreColumnName(column.name) }));
-    if (rowMode === 'array' && fields.length > 0) {
-      prepared.raw?.(true);
-      prepared.setReturnArrays?.(true);
-    }
     return [prepared, fields];
   }
 
