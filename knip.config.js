@@ -49,18 +49,7 @@ export default {
   // Packages of their own, which only their tests install.
   ignore: ['test/e2e/{orms,frameworks}/**', 'test/e2e/consumers/projects/**'],
   // Programs of the operating system.
-  ignoreBinaries: [
-    'apt-get',
-    'dpkg',
-    'etcd',
-    'mount',
-    'nginx',
-    'nsenter',
-    'systemd-notify',
-    'umount',
-    'wine',
-    'wineserver',
-  ],
+  ignoreBinaries: ['apt-get', 'dpkg', 'etcd', 'mount', 'nginx', 'nsenter', 'systemd-notify', 'umount'],
   // A deprecated name is a second export of the same value.
   exclude: ['duplicates'],
   ignoreExportsUsedInFile: { interface: true, type: true },

@@ -15,7 +15,7 @@ beforeAll(() => {
   writeFileSync(
     join(folder, suite),
     `import { expect, it } from 'vitest';
-     import { sum } from '../src/sum.js';
+     import { sum } from '../src/sum.ts';
      it('adds', () => expect(sum()).toBe(3));`,
   );
 });
