@@ -43,7 +43,7 @@ export interface PostgresClientOptions extends ServerSettings {
  * Imports the optional package `postgres`.
  *
  * @param call - the name of the public function, for the error message
- * @throws QuorateError with code `missing-package`, also if the version is too old
+ * @throws QuorateError with code `missing-package` if the package is missing or too old
  */
 export async function loadPostgres(call: string): Promise<Postgres> {
   let driver: Postgres;
