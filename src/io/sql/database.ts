@@ -231,7 +231,7 @@ export class Database {
         const queue = new StatementQueue();
         const send = this.retriesBusy ? retryWhileBusy(this, connection.driver, rawQuery) : rawQuery;
         let isReleased = false;
-        const query: Query = async (text, values = []) => {
+        const query: Query = (text, values = []) => {
           const parameters = [...values];
           return isReleased ? this.#runLate(text, parameters) : queue.add(() => send(text, parameters));
         };

@@ -42,7 +42,7 @@ export default {
     },
     'transport/udp': { 'maps an IPv4 address for an IPv6 socket': 'io/transport/udp-peers.test.ts' },
     sql: {
-      'doubles quotes under NO_BACKSLASH_ESCAPES, including in arrays and on connection reuse': 'io/sql/pools.test.ts',
+      'is refused before any statement if the server misreads its escapes': 'io/sql/driver-checks.test.ts',
     },
 
     'coordination/etcd': {

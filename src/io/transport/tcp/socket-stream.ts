@@ -15,6 +15,7 @@ export class SocketStream implements ByteStream {
   readonly steps = new DialSteps();
   readonly #socket: Socket;
   readonly #requiresCertificate: boolean;
+  #certificate: PeerCertificate | null = null;
   #listener: ByteStreamListener | null = null;
 
   /**
@@ -51,7 +52,9 @@ export class SocketStream implements ByteStream {
   }
 
   get certificate(): PeerCertificate | null {
-    return this.#requiresCertificate ? peerCertificate(this.#socket as TLSSocket) : null;
+    // Cached, because on the dialing side Node.js 26.0 returns the certificate only once.
+    if (this.#requiresCertificate) this.#certificate ??= peerCertificate(this.#socket as TLSSocket);
+    return this.#certificate;
   }
 
   begin(listener: ByteStreamListener): void {
