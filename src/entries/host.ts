@@ -49,36 +49,3 @@ export type {
 } from '../replication/log/snapshot-taking.ts';
 export type { AnyStateMachine, CommittedCommand, StateMachine } from '../replication/log/state-machine.ts';
 export type { TracedProposal, TracedRequest, TracedService, TracedWork } from '../io/requests/traced.ts';
-
-// Internal helpers that a release exported. They stay, for the programs that use them.
-export { /** @deprecated internal */ appendRecords } from '../io/driver/append-records.ts';
-export { /** @deprecated internal */ checkpointChunks } from '../io/driver/checkpoint.ts';
-export { /** @deprecated internal */ pendingCheckpoint as checkpointUnderWay } from '../io/driver/checkpoint.ts';
-export { /** @deprecated internal */ chunksOf } from '../io/driver/checkpoint.ts';
-export { /** @deprecated internal */ checkGroup } from '../io/driver/group.ts';
-export { /** @deprecated internal */ maxPayloadBytes } from '../io/driver/group.ts';
-export { /** @deprecated internal */ newIdentity } from '../io/driver/group.ts';
-export { /** @deprecated internal */ changeInProgressError as changingError } from '../replication/log/log-errors.ts';
-export { /** @deprecated internal */ invalidChangeError } from '../replication/log/log-errors.ts';
-export { /** @deprecated internal */ journalLostError } from '../replication/log/log-errors.ts';
-export { /** @deprecated internal */ lostChangeError } from '../replication/log/log-errors.ts';
-export { /** @deprecated internal */ resolveLogNodeOptions } from '../replication/log/log-options.ts';
-export { /** @deprecated internal */ MemberAddresses } from '../io/driver/member-addresses.ts';
-export { /** @deprecated internal */ setAddresses } from '../io/driver/member-addresses.ts';
-export { /** @deprecated internal */ checkMembers } from '../io/driver/members.ts';
-export { /** @deprecated internal */ idsOf } from '../io/driver/members.ts';
-export { /** @deprecated internal */ inOrder } from '../io/driver/members.ts';
-export { /** @deprecated internal */ parseMembers } from '../io/driver/members.ts';
-export { /** @deprecated internal */ sameMembers } from '../io/driver/members.ts';
-export { /** @deprecated internal */ checkChange } from '../replication/log/membership.ts';
-export { /** @deprecated internal */ isReachable } from '../replication/log/membership.ts';
-export { /** @deprecated internal */ targetOf } from '../replication/log/membership.ts';
-export { /** @deprecated internal */ withNewLearners as withStrangers } from '../replication/log/membership.ts';
-export { /** @deprecated internal */ callListeners as tell } from '../io/driver/node-events.ts';
-export { /** @deprecated internal */ emitFailure as tellFailure } from '../io/driver/node-events.ts';
-export { /** @deprecated internal */ PendingReads } from '../replication/log/pending-reads.ts';
-export { /** @deprecated internal */ PendingRequests } from '../replication/log/pending-requests.ts';
-export { /** @deprecated internal */ encodeHeader } from '../replication/log/snapshot-header.ts';
-export { /** @deprecated internal */ headerOf } from '../replication/log/snapshot-header.ts';
-export { /** @deprecated internal */ openSnapshot } from '../replication/log/snapshot-header.ts';
-export { /** @deprecated internal */ SnapshotTaking } from '../replication/log/snapshot-taking.ts';

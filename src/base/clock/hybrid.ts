@@ -5,7 +5,7 @@
 import { checkBytes } from '../core/bytes.ts';
 import type { Clock } from '../core/clock.ts';
 import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkFunction, checkNumber, checkOptions } from '../core/options.ts';
 import { warnOnce } from '../core/report.ts';
 import { isPromise } from '../core/callback-results.ts';
 import { checkClock, systemClock } from '../core/system.ts';
@@ -94,7 +94,6 @@ export class HybridClock {
       after = MIN_TIMESTAMP,
       storeBound,
     } = checkOptions('options', options);
-    checkOptionKeysLite('HybridClock', options, 'clock maxOffsetMs after storeBound');
     this.#clock = checkClock(clock);
     this.#maxOffsetMs = checkNumber('maxOffsetMs', maxOffsetMs, { min: 1 });
     ({ ms: this.#ms, counter: this.#counter } = checkTimestamp('after', after));

@@ -1,6 +1,6 @@
 import { checkBytes, copyBytes } from '../core/bytes.ts';
 import type { Codec } from '../core/codec.ts';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkNumber, checkOptions } from '../core/options.ts';
 import { Decoder } from './decoder.ts';
 import { explainFailure, NotEncodableError } from './encode-error.ts';
 import { Encoder } from './encoder.ts';
@@ -35,7 +35,6 @@ export interface MessagePackOptions {
  * @throws InvalidOptionError
  */
 export function messagePackCodec(options: MessagePackOptions = {}): Codec {
-  checkOptionKeysLite('messagePackCodec', options, 'maxDepth maxValues');
   const maxDepth = checkNumber('maxDepth', checkOptions('options', options).maxDepth ?? 64, { min: 1, max: 1024 });
   const maxValues = checkNumber('maxValues', options.maxValues ?? 1 << 20, { min: 1 });
   const encoder = new Encoder({ maxDepth, maxValues });

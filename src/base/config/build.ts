@@ -2,7 +2,7 @@
  * Turns the raw values of the configuration sources into validated settings, and produces the errors and warnings for
  * the user. A layer holds the values of one source, and a group is an object of nested settings.
  */
-import { isWithinEditDistance } from '../core/options.ts';
+import { isWithinEditDistance } from '../core/spelling.ts';
 import type { StandardSchema } from '../core/standard-schema.ts';
 import { ConfigError, formatProblem, type ConfigProblem } from './config-error.ts';
 import { coerceBehindFallbacks } from './fallbacks.ts';

@@ -84,16 +84,15 @@ function serializeError(value: unknown, ancestors: readonly unknown[]): unknown 
 }
 
 /** Whether {@link toLog} accepts a value. */
-export function isLogger(value: unknown): value is Logger {
+function isLogger(value: unknown): value is Logger {
   const { warn, error } = Object(value) as Methods;
   return typeof value === 'function' || (typeof warn === 'function' && typeof error === 'function');
 }
 
-export const ALLOWED_LOGGERS = 'a logger of pino or winston, console, or a function';
-
 /** Adapts a logger to a {@link Log}. @throws InvalidOptionError */
 export function toLog(logger: Logger): Log {
-  if (!isLogger(logger)) throw new InvalidOptionError('log', logger, ALLOWED_LOGGERS);
+  if (!isLogger(logger))
+    throw new InvalidOptionError('log', logger, 'a logger of pino or winston, console, or a function');
   if (typeof logger === 'function') return logger;
   const methods = Object(logger) as Methods;
   if ('transports' in methods) return winstonLog(logger as never);

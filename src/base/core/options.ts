@@ -1,11 +1,12 @@
 /** Validation of user options: checks of values, and detection of unknown or misspelled option names. */
 import { InvalidOptionError, QuorateError } from './errors.ts';
 import { isObject } from './is-object.ts';
-import { warn, createWarnOnce, warnerOf, warnOnce, type LogOptions, type WarningOwner } from './report.ts';
+import { createWarnOnce, warnerOf, warnOnce, type WarningOwner } from './report.ts';
+import { findIntendedOption, isWithinEditDistance } from './spelling.ts';
 
 const MAX_SAFE_INTEGER = 2 ** 53 - 1;
 
-/** The range that {@link checkNumber} accepts. @group Inner */
+/** The range that {@link checkNumber} accepts. */
 export interface NumberRange {
   /** The smallest value allowed. */
   readonly min: number;
@@ -89,8 +90,8 @@ export function checkList<Item>(name: string, value: Iterable<Item>, items: stri
 }
 
 /**
- * Like {@link checkList}, but returns an array itself. Compatibility: for options that are read again later, which
- * programs may fill after they have passed them.
+ * Like {@link checkList}, but returns an array itself. Use it for a list that the caller may extend later, such as
+ * middleware, since a copy would drop the additions.
  */
 export function checkLiveList<Item>(name: string, value: Iterable<Item>, items: string): readonly Item[] {
   return Array.isArray(value) ? (value as Item[]) : checkList(name, value, items);
@@ -114,14 +115,6 @@ export function checkRecord<Value>(
   throw new InvalidOptionError(name, value, `${allowed}${remedy}`);
 }
 
-/**
- * Lists every option name of a type. The compiler reports a missing name.
- *
- * @typeParam Options - the options of a call
- * @deprecated an internal helper; it stays for programs that use it
- */
-export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
-
 type Split<Text, By extends string, Found = never> = Text extends `${infer First}${By}${infer Rest}`
   ? Split<Rest, By, Found | First>
   : Found | Text;
@@ -142,18 +135,6 @@ export function defaultUpTo(defaultValue: number, limit: number | undefined): nu
   return limit !== undefined && limit >= 1 && limit < defaultValue ? Math.floor(limit) : defaultValue;
 }
 
-/** Security options. If one is misspelled, a port, connection or file is left unprotected. */
-const SECURITY_OPTIONS: readonly string[] = ['secret', 'tls', 'token', 'keys', 'password', 'encryption'];
-
-/** Maps other libraries' option names to ours. */
-const SYNONYMS: Readonly<Record<string, string>> = {
-  ssl: 'tls',
-  logger: 'log',
-  pass: 'password',
-  pwd: 'password',
-  encrypted: 'encryption',
-};
-
 /** Caches parsed key lists. All lists are string literals, so the cache is bounded. */
 const keySets = /* @__PURE__ */ new Map<string, ReadonlySet<string>>();
 
@@ -163,14 +144,16 @@ function parseKeys(keys: string): ReadonlySet<string> {
 }
 
 /**
- * Warns of each unknown option, and suggests the closest name. It never throws, since programs pass whole sections of
- * their settings. Values are never shown. Takes about 20 ns per key.
+ * Refuses an option name that resembles a known one, since ignoring it would change a result. Any other unknown name
+ * causes one warning, because programs pass whole sections of their settings. Values are never shown. Takes about 20 ns
+ * per key. A primitive without I/O leaves this check to the types.
  *
  * @param apiName - the name of the public function or class that accepts the options
  * @param keys - all keys of `Options`, separated by whitespace; the compiler checks the list
  * @param owner - the object whose method is called. Each warning is emitted once per owner, unless the options include
  *   their own `log`.
  * @returns the options
+ * @throws QuorateError with code `unknown-option`
  */
 export function checkOptionKeys<Options extends object | undefined, const Keys extends string>(
   apiName: string,
@@ -183,12 +166,12 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
   const values = options as Readonly<Record<string, unknown>>;
   for (const key of Object.keys(values)) {
     if (knownKeys.has(key) || values[key] === undefined) continue;
-    const securityOption = misspelledSecurityOption(key, values, knownKeys);
-    const message = describeUnknown(apiName, key, securityOption ?? suggestName(key, [...knownKeys]));
-    const danger = securityOption === undefined ? '' : ` It runs WITHOUT ${securityOption}.`;
+    const intended = findIntendedOption(key, values, [...knownKeys]);
+    if (intended !== undefined) throw misspelledOptionError(apiName, key, intended);
+    const problem = `${key} is not an option of ${apiName}, and is ignored`;
     const warnOnce =
       knownKeys.has('log') && values['log'] !== undefined ? createWarnOnce(options) : warnerOf(owner ?? {});
-    warnOnce(message + danger, 'unknown-option', () => message + danger);
+    warnOnce(problem, 'unknown-option', () => `${problem}; remove it, or look up the options in the API docs`);
   }
   return options;
 }
@@ -216,52 +199,24 @@ export function checkOptionKeysLite<Options extends object | undefined, const Ke
 }
 
 /**
- * Like {@link checkOptionKeys}, but throws for a misspelled security option. Use it only in APIs that have always
- * thrown for this; adding it to others would break existing programs.
+ * Refuses misspelled TLS options, which Node.js would silently ignore. Node.js has too many options to list, so only
+ * near misses of the common ones are found.
  *
  * @throws QuorateError with code `unknown-option`
  */
-export function checkOptionKeysStrict<Options extends object, const Keys extends string>(
-  apiName: string,
-  options: Options,
-  keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
-): Options {
-  const values = Object(options) as Readonly<Record<string, unknown>>;
-  for (const key of Object.keys(values)) {
-    const securityOption = misspelledSecurityOption(key, values, parseKeys(keys));
-    if (securityOption !== undefined)
-      throw new QuorateError('unknown-option', describeUnknown(apiName, key, securityOption));
-  }
-  return checkOptionKeys<Options, Keys>(apiName, options, keys);
-}
-
-/**
- * If an unknown key looks like a misspelling of a security option that is not set, returns that option's name. Keys
- * with falsy or numeric values are ignored: `ssl: false` enables nothing, and `ttlSeconds: 30` is not a credential.
- */
-function misspelledSecurityOption(
-  key: string,
-  values: Readonly<Record<string, unknown>>,
-  knownKeys: ReadonlySet<string>,
-): string | undefined {
-  if (knownKeys.has(key) || !values[key] || typeof values[key] === 'number') return undefined;
-  const missing = SECURITY_OPTIONS.filter((name) => knownKeys.has(name) && values[name] === undefined);
-  return suggestName(key, missing);
-}
-
-/**
- * Warns of misspelled TLS options, which Node.js would silently ignore. Node.js has too many options to list, so only
- * near misses of the common ones are reported.
- */
-export function checkTlsKeys(tls: object | undefined, options: LogOptions = {}): void {
+export function checkTlsKeys(tls: object | undefined): void {
   const commonKeys = ['ca', 'cert', 'key', 'pfx', 'passphrase', 'servername', 'rejectUnauthorized', 'minVersion'];
-  for (const key of Object.keys(tls ?? {})) {
-    const suggestion = commonKeys.find((name) =>
-      isWithinEditDistance(key.toLowerCase().replace(/_?file$/, ''), name.toLowerCase(), 1),
+  for (const [key, value] of Object.entries(tls ?? {})) {
+    const intended = commonKeys.find((name) =>
+      isWithinEditDistance(key.toLowerCase().replace(/_?(file|path)$/, ''), name.toLowerCase(), 1),
     );
-    if (suggestion !== undefined && suggestion !== key)
-      warn(options, 'unknown-option', describeUnknown('tls', key, suggestion));
+    if (intended !== undefined && intended !== key && value !== undefined)
+      throw misspelledOptionError('tls', key, intended);
   }
+}
+
+function misspelledOptionError(apiName: string, key: string, intended: string): QuorateError {
+  return new QuorateError('unknown-option', `${key} is not an option of ${apiName}; did you mean ${intended}?`);
 }
 
 /** Picks the options that an inner component accepts, so that it does not warn about the others. */
@@ -271,58 +226,4 @@ export function pickOptions<Options extends object, const Keys extends string>(
 ): Pick<Options, Words<Keys> & keyof Options> {
   const knownKeys = parseKeys(keys);
   return Object.fromEntries(Object.entries(options).filter(([key]) => knownKeys.has(key))) as never;
-}
-
-/**
- * Throws for any unknown option.
- *
- * @param apiName - the name of the function that takes the options, for the error message
- * @throws QuorateError with code `unknown-option`, whose message omits the option's value; InvalidOptionError if
- * `options` is not an object
- * @deprecated an internal helper; it stays for programs that use it
- */
-export function checkOptionNames(apiName: string, options: object, names: Readonly<Record<string, true>>): void {
-  const key = Object.keys(checkOptions('options', options)).find((name) => !Object.hasOwn(names, name));
-  if (key === undefined) return;
-  throw new QuorateError('unknown-option', describeUnknown(apiName, key, suggestName(key, Object.keys(names))));
-}
-
-function describeUnknown(apiName: string, key: string, suggestion: string | undefined): string {
-  const remedy =
-    suggestion === undefined ? 'remove it, or look up the options in the API docs' : `did you mean ${suggestion}?`;
-  return `${key} is not an option of ${apiName}; ${remedy}`;
-}
-
-/**
- * Suggests the name that was probably meant. Prefers at most one typo, then the shortest substring match, then two
- * typos.
- */
-export function suggestName(name: string, knownKeys: readonly string[]): string | undefined {
-  const normalize = (text: string): string => text.toLowerCase().replace(/[-_]/g, '');
-  const target = Object.hasOwn(SYNONYMS, normalize(name)) ? SYNONYMS[normalize(name)]! : normalize(name);
-  const contains = (whole: string, part: string): boolean => part.length > 2 && whole.includes(part);
-  const byLength = [...knownKeys].sort((a, b) => a.length - b.length);
-  const findWithinTypos = (typos: number): string | undefined =>
-    byLength.find((other) => other.length > 2 * typos && isWithinEditDistance(target, normalize(other), typos));
-  return (
-    findWithinTypos(0) ??
-    findWithinTypos(1) ??
-    byLength.find((other) => contains(normalize(other), target) || contains(target, normalize(other))) ??
-    findWithinTypos(2)
-  );
-}
-
-/** Whether two strings differ by at most `typos` insertions, deletions, substitutions or transpositions. */
-export function isWithinEditDistance(a: string, b: string, typos: number): boolean {
-  if (a === b || typos === 0) return a === b;
-  let i = 0;
-  while (a[i] === b[i]) i++;
-  const matchesAfterSkipping = (inA: number, inB: number): boolean =>
-    isWithinEditDistance(a.slice(i + inA), b.slice(i + inB), typos - 1);
-  return (
-    matchesAfterSkipping(1, 0) ||
-    matchesAfterSkipping(0, 1) ||
-    matchesAfterSkipping(1, 1) ||
-    (a[i] === b[i + 1] && a[i + 1] === b[i] && matchesAfterSkipping(2, 2))
-  );
 }

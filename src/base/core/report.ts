@@ -4,9 +4,10 @@
  */
 import { callListeners } from './call-listener.ts';
 import type { Clock } from './clock.ts';
-import { isLogger, ALLOWED_LOGGERS, toLog, type Log, type Logger } from './log.ts';
+import { toLog, type Log, type Logger } from './log.ts';
 import { reasonOf } from './reason.ts';
 import { systemClock } from './system.ts';
+import { InvalidOptionError } from './errors.ts';
 
 /** The option `log`, which says where warnings go. */
 export interface LogOptions {
@@ -194,27 +195,19 @@ export function warnerOf(owner: WarningOwner): WarnOnce {
   return warners.getOrInsertComputed(owner, () => createWarnOnce(owner));
 }
 
-/**
- * Adapts the option `log` to a {@link Log}. An invalid value only causes a warning, because settings often have a key
- * such as `log: 'info'`.
- */
+/** Adapts the option `log` to a {@link Log}. @throws InvalidOptionError */
 export function resolveLogOption({ log }: LogOptions): Log | undefined {
-  if (log === undefined) return undefined;
-  if (isLogger(log)) return toLog(log);
-  warn({}, 'invalid-option', `the option log is ignored; it must be ${ALLOWED_LOGGERS}`);
-  return undefined;
+  return log === undefined ? undefined : toLog(log);
 }
 
-/**
- * The option `onError`, if it is a function. An invalid value only causes a warning, as in {@link resolveLogOption}.
- */
+/** Returns the option `onError`. Any other value than a function would hide failures. @throws InvalidOptionError */
 export function resolveOnError<Listener>({
   onError,
-  log,
-}: LogOptions & { readonly onError?: Listener | undefined }): Listener | undefined {
-  if (typeof onError === 'function') return onError;
-  if (onError) warn({ log }, 'invalid-option', 'the option onError is ignored; it must be a function');
-  return undefined;
+}: {
+  readonly onError?: Listener | undefined;
+}): Listener | undefined {
+  if (onError === undefined || typeof onError === 'function') return onError;
+  throw new InvalidOptionError('onError', onError, 'a function');
 }
 
 function warnProcess(message: string, details: { readonly code?: string; readonly detail?: string }): void {

@@ -1,6 +1,6 @@
 import { ClosedError, QuorateError } from '../core/errors.ts';
 import type { NodeId } from '../core/node-id.ts';
-import { warnOnce } from '../core/report.ts';
+import { checkOptionKeys } from '../core/options.ts';
 import { systemClock } from '../core/system.ts';
 import type { Channel, SendQueue } from '../core/transport.ts';
 import { holdProcess } from './process-hold.ts';
@@ -29,10 +29,7 @@ export async function drained(
   to: NodeId,
   options: { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<void> {
-  // `checkOptionKeysLite` does not fit the size limit of `quorate/core`.
-  for (const key of Object.keys(options))
-    if (key !== 'signal') warnOnce(key, 'unknown-option', () => `${key} is not an option of drained`);
-  const signal = checkSignal(options.signal);
+  const signal = checkSignal(checkOptionKeys('drained', options, 'signal').signal);
   const queue = channel.sendQueueTo?.(to);
   const clock = queue?.clock ?? systemClock;
   const isEmpty = !queue?.queuedBytes;

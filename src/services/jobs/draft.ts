@@ -157,12 +157,6 @@ export function createDraft(
   return new JobDraft(job, id !== undefined, rules.input, children);
 }
 
-/**
- * Compatibility: the names that other job libraries use for the delay option. They are rejected, because ignoring them
- * would start the job immediately.
- */
-const FOREIGN_DELAY_OPTIONS = ['delay', 'delaySeconds', 'startAfter', 'run_at'];
-
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 
 /**
@@ -171,32 +165,9 @@ const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
  */
 const isInSeconds = (time: number): boolean => time >= 1e9 && time < 1e10;
 
-/**
- * Whether another library's delay option would delay the job. Its value is a duration or a time, possibly in the past.
- */
-function wouldDelay(value: unknown, clock: Clock): boolean {
-  // eslint-disable-next-line no-restricted-globals -- parsing reads no clock
-  if (typeof value === 'string' && ISO_TIME.test(value)) return Date.parse(value) > clock.wall();
-  const amount = Number(value);
-  if (Number.isNaN(amount)) return Boolean(value);
-  const isTime = typeof value === 'object' || isInSeconds(amount / 1000);
-  return amount > (isTime ? clock.wall() : 0);
-}
-
-/**
- * Returns `runAt` in milliseconds, or 0 if it is not set. Throws for two mistakes that would start the job too early: a
- * time in seconds, and the delay option of another library.
- */
-function runAtOf(options: WithIsoTime<JobOptions>, clock: Clock): number {
-  const { runAt, delayMs } = options;
-  if (runAt === undefined) {
-    const name =
-      delayMs === undefined
-        ? FOREIGN_DELAY_OPTIONS.find((name) => wouldDelay(Reflect.get(options, name), clock))
-        : undefined;
-    if (name === undefined) return 0;
-    throw new InvalidOptionError(name, Reflect.get(options, name), 'given as delayMs (in milliseconds) or as runAt');
-  }
+/** Returns `runAt` in milliseconds, or 0 if it is not set. Throws for a time in seconds, which would start the job at once. */
+function runAtOf({ runAt }: WithIsoTime<JobOptions>, clock: Clock): number {
+  if (runAt === undefined) return 0;
   const time = typeof runAt === 'string' ? parseTime(runAt) : runAt?.valueOf();
   const ms = checkNumber('runAt', time, { min: 0, max: 2 * MAX_MS, integer: false });
   const nowSeconds = clock.wall() / 1000;

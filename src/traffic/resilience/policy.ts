@@ -1,5 +1,5 @@
 import { brand, QuorateError } from '../../base/core/errors.ts';
-import { checkOptionKeysLite } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 
 /**
@@ -68,13 +68,13 @@ export class CheckedOptions {}
 /** Returns a call's signal, and warns about unknown options. @throws the signal's reason if it has already aborted */
 export function signalOf(options: CallOptions | undefined): AbortSignal | undefined {
   if (options === undefined) return undefined;
-  if (options.constructor !== CheckedOptions) checkOptionKeysLite('run', options, 'signal priority key');
+  if (options.constructor !== CheckedOptions) checkOptionKeys('run', options, 'signal priority key');
   return checkSignal(options.signal);
 }
 
 /** Like {@link signalOf}, but also accepts `timeoutMs`, for a call that may wait in a queue. */
 export function queuedSignalOf(options: CallOptions & WaitOptions): AbortSignal | undefined {
-  return checkSignal(checkOptionKeysLite('run', options, 'signal priority key timeoutMs').signal);
+  return checkSignal(checkOptionKeys('run', options, 'signal priority key timeoutMs').signal);
 }
 
 /** Why a policy refused a call. */

@@ -4,7 +4,7 @@
  * That costs about `program.length` steps, the size of the compiled system.
  */
 import type { NodeId } from '../../core/node-id.ts';
-import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { checkNumber } from '../../core/options.ts';
 import { minimize } from '../intersection.ts';
 import { hasReached } from '../reached.ts';
 import { checkSystem, isSystem, type Part, type QuorumSystem } from '../system.ts';
@@ -35,7 +35,6 @@ export interface MinimalQuorumsOptions {
  */
 export function minimalQuorums(system: QuorumSystem, options: MinimalQuorumsOptions = {}): NodeId[][] {
   checkSystem('system', system);
-  checkOptionKeys('minimalQuorums', options, 'resilience limit');
   const { members } = system;
   const range = { min: 0, max: Math.max(1, members.length) };
   const failures = checkNumber('resilience', options.resilience ?? 0, range);

@@ -4,7 +4,7 @@
  */
 import { InvalidOptionError } from '../../core/errors.ts';
 import type { NodeId } from '../../core/node-id.ts';
-import { checkNumber, checkOptionKeys, checkRecord } from '../../core/options.ts';
+import { checkNumber, checkRecord } from '../../core/options.ts';
 import { isPair, type ReadWriteSystem } from '../pairs.ts';
 import type { QuorumSystem } from '../system.ts';
 import { minimizeCost, type Column, type Row } from './linear-program.ts';
@@ -71,7 +71,6 @@ export interface OptimalStrategyOptions {
  * more quorums than `maxQuorums`, `quorums-too-complex` if no result can be proved optimal
  */
 export async function optimalStrategy(options: OptimalStrategyOptions): Promise<Strategy> {
-  checkOptionKeys('optimalStrategy', options, 'system readFraction optimize limits resilience members maxQuorums');
   const problem = checkProblem(options);
   const { optimize = 'load' } = options;
   const strategy = await findStrategy(problem, optimize, problem.limits);
@@ -98,7 +97,6 @@ const MEASURES: readonly Measure[] = ['load', 'network', 'latencyMs'];
 
 function checkProblem(options: OptimalStrategyOptions): Problem {
   const { system, optimize = 'load', limits = {}, members = {}, readFraction = isPair(system) ? NaN : 0.5 } = options;
-  checkOptionKeys('limits', limits, 'load network latencyMs');
   checkRecord('members', members, 'an object with the capacity and latency of each member');
   if (!MEASURES.includes(optimize)) throw new InvalidOptionError('optimize', optimize, `one of ${MEASURES.join(', ')}`);
   for (const measure of MEASURES) {

@@ -4,7 +4,7 @@
  */
 import { countWhile } from '../../collections/search.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { checkNumber } from '../../core/options.ts';
 
 /**
  * A distribution of durations: a function that draws one sample, in milliseconds. For example, `() => 5` is always 5.
@@ -90,7 +90,6 @@ function checkCounts({ members, read, write }: PartialQuorums): void {
  * @throws InvalidOptionError
  */
 export function staleProbability(options: PartialQuorums & { readonly versions?: number }): number {
-  checkOptionKeys('staleProbability', options, 'members read write versions');
   checkCounts(options);
   const { members, read, write } = options;
   const versions = checkNumber('versions', options.versions ?? 1, { min: 1 });
@@ -150,7 +149,6 @@ export interface Staleness {
  * @throws InvalidOptionError
  */
 export function sampleStaleness(options: StalenessOptions): Staleness {
-  checkOptionKeys('sampleStaleness', options, 'members read write delays random trials');
   checkCounts(options);
   const trials = checkNumber('trials', options.trials ?? 100_000, { min: 1, max: 100_000_000 });
   checkNumber('trials times members', trials * options.members, { min: 1, max: MAX_SAMPLES });

@@ -5,7 +5,7 @@
 import { copyData } from '../../core/copy-data.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
 import type { NodeId } from '../../core/node-id.ts';
-import { checkNumber, checkOptionKeys, checkRecord } from '../../core/options.ts';
+import { checkNumber, checkRecord } from '../../core/options.ts';
 import { isQuorum } from '../decide.ts';
 import { isPair, type ReadWriteSystem } from '../pairs.ts';
 import type { QuorumSystem } from '../system.ts';
@@ -87,7 +87,7 @@ export class Strategy {
 
   /** @throws InvalidOptionError if a set is not a quorum, a weight is negative, or all weights are 0 */
   constructor(options: StrategyOptions) {
-    const { system, reads, writes, members = {} } = checkOptionKeys('Strategy', options, 'system reads writes members');
+    const { system, reads, writes, members = {} } = options;
     this.#isPair = isPair(system);
     this.system = isPair(system) ? system : { read: system, write: system };
     checkRecord('members', members, 'an object with the capacity and latency of each member');

@@ -1,4 +1,4 @@
-import { checkOptionKeys, pickOptions } from '../../core/options.ts';
+import { pickOptions } from '../../core/options.ts';
 import { isPair, type ReadWriteSystem } from '../pairs.ts';
 import type { QuorumSystem } from '../system.ts';
 import type { MembersFigures } from './members.ts';
@@ -21,7 +21,7 @@ export interface UniformStrategyOptions extends MinimalQuorumsOptions {
  * code `quorums-too-many` if there are too many quorums to list
  */
 export function uniformStrategy(options: UniformStrategyOptions): Strategy {
-  const { system, members = {} } = checkOptionKeys('uniformStrategy', options, 'system members resilience limit');
+  const { system, members = {} } = options;
   const search = pickOptions(options, 'resilience limit');
   requireResilience(system, options.resilience ?? 0);
   const equallyWeighted = (quorumSystem: QuorumSystem): WeightedQuorums =>

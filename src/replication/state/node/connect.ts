@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkOptions, checkOptionKeysStrict, checkRecord, pickOptions } from '../../../base/core/options.ts';
+import { checkOptions, checkOptionKeys, checkRecord, pickOptions } from '../../../base/core/options.ts';
 import { openClusterClientTransport, type TcpTransport } from '../../../io/transport/tcp.ts';
 import type { TcpTransportOptions } from '../../../io/transport/tcp/options.ts';
 import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.ts';
@@ -43,7 +43,7 @@ export interface ConnectedClient<State extends AnyState = AnyState> extends Stat
  * options only cause a warning
  */
 export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<ConnectedClient<State>> {
-  checkOptionKeysStrict('connect', checkOptions('options', options), `${CONNECT_KEYS} state`);
+  checkOptionKeys('connect', checkOptions('options', options), `${CONNECT_KEYS} state`);
   const { members } = options;
   const ids = checkRecord('members', members, "a record of addresses by id, such as { a: '10.0.0.1:4100' }");
   const transport = await openClientTransport(options);

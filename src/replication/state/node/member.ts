@@ -2,7 +2,7 @@ import { parseAddress, type HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.ts';
 import type { Journal } from '../../../base/core/journal.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkOptions, checkOptionKeysStrict, checkRecord, pickOptions } from '../../../base/core/options.ts';
+import { checkOptions, checkOptionKeys, checkRecord, pickOptions } from '../../../base/core/options.ts';
 import { reporter, warn, type LogOptions, type Report } from '../../../base/core/report.ts';
 import { checkClock, systemRandomId } from '../../../base/core/system.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
@@ -196,7 +196,7 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
   userOptions: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
   openNode: OpenNode<Node>,
 ): Promise<MemberOn<State, Node>> {
-  checkOptionKeysStrict(callName, checkOptions('options', userOptions), `${MEMBER_KEYS} ${STATE_KEYS}`);
+  checkOptionKeys(callName, checkOptions('options', userOptions), `${MEMBER_KEYS} ${STATE_KEYS}`);
   const { options, set: podSet } = await resolvePodOptions(userOptions);
   const { clock, group, reporting } = checkClientSettings(options);
   const { members, cluster, listen } = checkMemberOptions(options);

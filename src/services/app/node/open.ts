@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkOptions, checkOptionKeysStrict } from '../../../base/core/options.ts';
+import { checkOptions, checkOptionKeys } from '../../../base/core/options.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { closeOnSignals } from '../../engine-client/node/close-on-signals.ts';
@@ -69,8 +69,8 @@ export async function openApp<State extends AnyState>(
   const { prefix } = checkOptions('options', options);
   const isDatabase = typeof (Object(target) as Partial<Database>).dialect === 'string';
   const location = isDatabase ? parseDatabaseLocation(target as Database, prefix) : await readAppUrl(target);
-  if (isDatabase) checkOptionKeysStrict('openApp', options, `${APP_KEYS} prefix`);
-  else checkOptionKeysStrict('openApp', options as AppOptions<State>, APP_KEYS);
+  if (isDatabase) checkOptionKeys('openApp', options, `${APP_KEYS} prefix`);
+  else checkOptionKeys('openApp', options as AppOptions<State>, APP_KEYS);
   const { sagas = [] } = options;
   if (!Array.isArray(sagas)) throw new InvalidOptionError('sagas', sagas, 'an array of sagas, such as [checkout]');
   const open = (): Promise<AppEngine> => openEngine(location, options);

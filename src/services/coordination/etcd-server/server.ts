@@ -1,7 +1,7 @@
 import { isLoopback, type HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNodeId } from '../../../base/core/node-id.ts';
-import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.ts';
+import { checkOptions, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reporter, type ReportOptions } from '../../../base/core/report.ts';
 import { checkListen } from '../../../io/transport/tcp/address.ts';
 import type { ReplicaNode } from '../../../replication/state/replica.ts';
@@ -108,7 +108,7 @@ const CLOSE_MS = 3000;
  */
 export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: EtcdServerOptions): Promise<EtcdServer> {
   checkOptions('options', options, 'an object with listen');
-  const { tls, cluster = 'quorate' } = checkOptionKeysStrict(
+  const { tls, cluster = 'quorate' } = checkOptionKeys(
     'openEtcdServer',
     options,
     'listen advertiseUrl tls hosts token cluster onError log',

@@ -1,4 +1,4 @@
-import { checkOptionKeysStrict, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
 import type { BackupCall } from '../../../replication/state/node/backup.ts';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.ts';
@@ -34,7 +34,7 @@ export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & 
  * @throws whatever `openMember` from `quorate/state/node` throws
  */
 export async function openStore(options: OpenStoreOptions | InStatefulSet<OpenStoreOptions>): Promise<StoreMember> {
-  checkOptionKeysStrict('openStore', options, `${MEMBER_KEYS} maxBytes`);
+  checkOptionKeys('openStore', options, `${MEMBER_KEYS} maxBytes`);
   const optionsWithLimit = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
   const { stopOnSignals: stopsOnSignals, ...memberOptions } = pickMemberOptions(options);
   const store = await openStoreMember(
@@ -61,7 +61,7 @@ export interface ConnectedStore extends StoreClient, BackupCall {}
  * @throws whatever `connect` from `quorate/state/node` throws
  */
 export async function connectStore(options: ConnectStoreOptions): Promise<ConnectedStore> {
-  checkOptionKeysStrict('connectStore', options, CONNECT_KEYS);
+  checkOptionKeys('connectStore', options, CONNECT_KEYS);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
   return Object.assign(toStoreClient(client, options), { backUp: client.backUp.bind(client) });
 }

@@ -1,4 +1,4 @@
-import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.ts';
+import { checkOptions, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { checkDirectory } from '../../../io/storage/file/options.ts';
 import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import type { BackupCall } from '../../../replication/state/node/backup.ts';
@@ -62,7 +62,7 @@ export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, St
 export async function openStreams(
   options: OpenStreamsOptions | InStatefulSet<OpenStreamsOptions>,
 ): Promise<MemberStreams> {
-  checkOptionKeysStrict('openStreams', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
+  checkOptionKeys('openStreams', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
   const files = new DirectoryFiles(checkDirectory('directory', options.directory));
   const memberOptions = { ...pickMemberOptions(options), stopOnSignals: false };
   const streams = await openMemberStreams(options, { files, cryptography: nodeCryptography }, (settings, openNode) =>
@@ -80,11 +80,7 @@ export async function openStreams(
 export async function connectStreams(
   options: ConnectStreamsOptions,
 ): Promise<ClientStreams<ClusterCalls & BackupCall>> {
-  checkOptionKeysStrict(
-    'connectStreams',
-    checkOptions('options', options),
-    `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`,
-  );
+  checkOptionKeys('connectStreams', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
   const cluster = { ...pickClusterCalls(client), backUp: client.backUp.bind(client) };
   return closeOnSignals(createClientStreams(client, cluster, options), options);

@@ -6,9 +6,10 @@ import { readTextFile } from '../../../base/config/node/text-file.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
 import { tryParseJson } from '../../../base/core/json.ts';
-import { suggestName, pickOptions } from '../../../base/core/options.ts';
+import { pickOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { suggestName } from '../../../base/core/spelling.ts';
 import {
   AGENT_KEYS,
   invalidSecret,

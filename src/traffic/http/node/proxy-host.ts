@@ -87,7 +87,7 @@ export class ProxyHost {
     checkOptions('options', options, 'an object with servers');
     checkOptionKeys('reverseProxy', options, OPTION_KEYS);
     const { sticky, tls, signal, ...poolOptions } = options;
-    checkTlsKeys(tls, options);
+    checkTlsKeys(tls);
     checkServerName(tls?.servername);
     const { trustedProxies: trusted = [], errorPage: page = errorPage, silenceTimeoutMs = 300_000 } = options;
     this.silenceTimeoutMs = checkNumber('silenceTimeoutMs', silenceTimeoutMs, { min: 1 });

@@ -1,13 +1,7 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import {
-  checkFunction,
-  checkNumber,
-  checkOptionKeysLite,
-  checkOptions,
-  defaultUpTo,
-} from '../../../base/core/options.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
 import { ignoreRejection, numberSource } from '../../../base/core/callback-results.ts';
 import { checkClock, systemRandom } from '../../../base/core/system.ts';
 import { exponentialMs } from '../../../base/waiting/index.ts';
@@ -105,7 +99,7 @@ function checkBreaker(
   judge = breakerVerdictOf,
 ): BreakerSettings {
   checkOptions('options', options);
-  checkOptionKeysLite('CircuitBreaker', options, OPTION_KEYS);
+  checkOptionKeys('CircuitBreaker', options, OPTION_KEYS);
   const { windowMs, windowCalls, onStateChange } = options;
   if (windowMs !== undefined && windowCalls !== undefined)
     throw new InvalidOptionError('windowCalls', windowCalls, 'left out if windowMs is set');

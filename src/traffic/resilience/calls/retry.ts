@@ -1,12 +1,6 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
-import {
-  checkAtLeast,
-  checkFunction,
-  checkNumber,
-  checkOptionKeysLite,
-  checkOptions,
-} from '../../../base/core/options.ts';
+import { checkAtLeast, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { causesOf } from '../../../base/core/reason.ts';
 import { warnOnce } from '../../../base/core/report.ts';
 import { ignoreRejection, numberSource } from '../../../base/core/callback-results.ts';
@@ -105,7 +99,7 @@ export class Retry implements Policy {
   /** @throws InvalidOptionError */
   constructor(options: RetryOptions = {}) {
     this.#rules = checkOptions('options', options);
-    checkOptionKeysLite('Retry', options, OPTION_KEYS);
+    checkOptionKeys('Retry', options, OPTION_KEYS);
     this.#clock = checkClock(options.clock);
     const maxAttempts = (this.#maxAttempts = options.maxAttempts ?? 3);
     if (maxAttempts !== Infinity) checkNumber('maxAttempts', maxAttempts, { min: 1 });

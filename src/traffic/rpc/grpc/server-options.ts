@@ -1,12 +1,6 @@
 import type { HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import {
-  checkBoolean,
-  checkFunction,
-  checkNumber,
-  checkOptions,
-  checkOptionKeysStrict,
-} from '../../../base/core/options.ts';
+import { checkBoolean, checkFunction, checkNumber, checkOptions, checkOptionKeys } from '../../../base/core/options.ts';
 import type { ReportOptions } from '../../../base/core/report.ts';
 import { checkListen } from '../../../io/transport/tcp/address.ts';
 import type { FetchHandler } from '../../http/node/fetch-listener.ts';
@@ -101,7 +95,7 @@ const OPTION_KEYS =
 /** Validates the server options, and applies the defaults. @throws InvalidOptionError */
 export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
   const { tls, http } = checkOptions('options', options, 'an object with listen');
-  checkOptionKeysStrict('openGrpcServer', options, OPTION_KEYS);
+  checkOptionKeys('openGrpcServer', options, OPTION_KEYS);
   return {
     listen: checkListen(options.listen, "such as { host: '0.0.0.0', port: 50051 }"),
     tls: tls === undefined ? undefined : checkGrpcTls(tls, 'server'),
