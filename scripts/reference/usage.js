@@ -2,16 +2,12 @@
  * Shows how to use each exported name: its example or its import line follows the first paragraph of its docstring.
  * Also sorts the names of a module into groups, so that errors, inner names and deprecated names stand apart.
  */
-import { readFileSync } from 'node:fs';
 import { CommentTag, Converter, ReflectionKind } from 'typedoc';
 import { readExamples } from './examples.js';
-import { entries } from '../entries.js';
 
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 /** @typedef {import('typedoc').CommentDisplayPart} Part */
 
-/** @type {Part} */
-const INTERNAL = { kind: 'text', text: 'This import path has the name only because an earlier release had it.' };
 const TYPES = ReflectionKind.Interface | ReflectionKind.TypeAlias;
 
 /** @param {import('typedoc').Application} app */
@@ -19,11 +15,9 @@ export function load(app) {
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     const examples = examplesIn(project);
     for (const module of project.children ?? []) {
-      const deprecated = deprecatedExports(module.name);
       for (const declaration of module.children?.filter((child) => !child.isReference()) ?? []) {
         const comment = declaration.signatures?.[0]?.comment ?? declaration.comment;
         if (comment === undefined) continue;
-        if (deprecated.includes(declaration.name)) comment.blockTags.push(new CommentTag('@deprecated', [INTERNAL]));
         const group = groupOf(declaration);
         if (group !== undefined) {
           comment.removeTags('@group');
@@ -56,13 +50,6 @@ function examplesIn(project) {
       );
   });
   return new Map(pairs);
-}
-
-/** Reads the source, because TypeDoc ignores tags inside an export list. @param {string} module */
-export function deprecatedExports(module) {
-  const { source } = entries.find(({ name }) => name === `quorate/${module}`) ?? {};
-  const text = source === undefined ? '' : readFileSync(source, 'utf8');
-  return Array.from(text.matchAll(/@deprecated internal \*\/\s+(?:type )?(?:\w+ as )?(\w+)/g), ([, name]) => name);
 }
 
 /**

@@ -6,7 +6,7 @@
  */
 export type { Endpoint } from '../traffic/members/endpoint.ts';
 export { allOf, heartbeatHealth, type HealthSource } from '../traffic/health/health-source.ts';
-export { HealthChecks, countResult } from '../traffic/health/health-checks.ts';
+export { HealthChecks } from '../traffic/health/health-checks.ts';
 export type {
   HealthCheck,
   HealthChecksOptions,

@@ -4,7 +4,6 @@
  *
  * @module host
  */
-export { AppliedLog, type AnyEntry, type AppliedLogOptions, type LogCommand } from '../replication/log/applied-log.ts';
 export type { CallOptions } from '../io/requests/call-options.ts';
 export { ChannelDriver, type ChannelDriverOptions, type NodeStatus } from '../io/driver/channel-driver.ts';
 export { QuorateError } from '../base/core/errors.ts';
@@ -14,13 +13,10 @@ export type { NodeEmitter } from '../io/driver/emitter.ts';
 export { NotLeaderError } from '../replication/log/log-errors.ts';
 export type { LogMachineCommand, LogMachineOutput, Refusal } from '../replication/log/log-machine.ts';
 export type { LogMachineOptions } from '../replication/log/log-machine-options.ts';
-export type { LogNodeOptions, ResolvedLogNodeOptions } from '../replication/log/log-options.ts';
+export type { LogNodeOptions } from '../replication/log/log-options.ts';
 export { MAX_ADDRESS_LENGTH, MAX_MEMBERS, type Member } from '../io/driver/members.ts';
 export type { Membership } from '../replication/log/membership.ts';
 export type { NodeOptions } from '../io/driver/node-options.ts';
-export { OpenCalls, openCall, type OpenCall } from '../io/requests/open-calls.ts';
-export type { PendingReadsOptions } from '../replication/log/pending-reads.ts';
-export type { ChangeCommand } from '../replication/log/pending-requests.ts';
 export { Proposals, type ProposalsOptions } from '../replication/log/proposals.ts';
 export type { MemberProblem, MemberProblemReason } from '../replication/log/problems.ts';
 export type { LogEndpointsOptions } from '../replication/log/member-sources.ts';
@@ -41,11 +37,6 @@ export type {
 export { openRequests, RequestError } from '../io/requests/request.ts';
 export type { RequestOptions, Requests, RequestsOptions, RequestsStatus } from '../io/requests/request.ts';
 export type { RequestContext, RequestHandler } from '../io/requests/serve.ts';
-export type {
-  LastSnapshot,
-  SnapshotFailure,
-  SnapshotTakingOptions,
-  StoredSnapshot,
-} from '../replication/log/snapshot-taking.ts';
+export type { LastSnapshot, SnapshotFailure } from '../replication/log/snapshot-taking.ts';
 export type { AnyStateMachine, CommittedCommand, StateMachine } from '../replication/log/state-machine.ts';
 export type { TracedProposal, TracedRequest, TracedService, TracedWork } from '../io/requests/traced.ts';

@@ -28,17 +28,6 @@ describe.each(Object.entries(sources))('the source of %s', (_, openSource) => {
     await expectMembers(scene, [second, late], [A, B]);
   });
 
-  it('gives a consumer the lists of a `next` that the program has replaced', async () => {
-    const scene = new Scene();
-    const { source } = await openSource(scene);
-    const next = source.next.bind(source);
-    source.next = async () => {
-      const result = await next();
-      return result.done === true ? result : { value: result.value.filter(({ node }) => node !== A) };
-    };
-    await expectMembers(scene, [scene.own(await Object.values(consumers)[0]!(source, scene))], [B]);
-  });
-
   it('gives every list to two loops, and keeps running for one when the other breaks', async () => {
     const scene = new Scene();
     const { source, add } = await openSource(scene);

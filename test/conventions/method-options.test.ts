@@ -23,7 +23,7 @@ it.each<[string, (app: App) => unknown]>([
   await act(app);
   await act(app);
   expect(log.mock.calls).toEqual([
-    ['warn', expect.stringContaining(`typo is not an option of ${call};`), { code: 'unknown-option' }],
+    ['warn', expect.stringContaining(`typo is not an option of ${call},`), { code: 'unknown-option' }],
   ]);
   expect(ofProcess).toEqual([]);
 });

@@ -1,27 +1,18 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { resetWarnings } from '../../src/base/core/report.ts';
 import { processHolds } from '../../src/base/waiting/process-hold.ts';
 import { systemClock, type Clock } from '../../src/entries/core.ts';
 import { VirtualClock } from '../../src/tools/testing/virtual-clock.ts';
 import { nextTurn } from '../support/next-turn.ts';
-import { catchWarnings } from '../support/warnings.ts';
 import type { WaitCheck } from './table.ts';
 import { isHandle, createFixture, type ExportFactory, createWith, collectErrorSinks, allRows } from './rules-setup.ts';
 
-/** The functions that have thrown on a misspelt security option in every release. All others only warn. */
-const THROWS_ON_TYPO =
-  /^(connect|openMember(On)?|(open|connect)(Store|Jobs|Streams)|open(App|Inspection|GrpcServer|EtcdServer))$/;
-
-function testFactory(make: ExportFactory, securityOptions: readonly string[], refuses: boolean): void {
+function testFactory(make: ExportFactory, securityOptions: readonly string[]): void {
   for (const name of securityOptions) {
-    it(`${refuses ? 'refuses' : 'warns of'} a misspelling of the ${name} option without revealing its value`, async () => {
-      resetWarnings(); // two entry points may export functions with the same name
-      const warnings = catchWarnings();
+    it(`refuses a misspelling of the ${name} option without revealing its value`, async () => {
       const error = await createWith(make, { [`${name}x`]: 'swordfish' }).catch((thrown: unknown) => thrown);
-      const report = refuses ? (error as Error) : warnings.find(({ code }) => code === 'unknown-option');
-      expect(report).toMatchObject({ code: 'unknown-option', message: expect.stringContaining(`mean ${name}?`) });
-      expect(report!.message).not.toContain('swordfish');
+      expect(error).toMatchObject({ code: 'unknown-option', message: expect.stringContaining(`mean ${name}?`) });
+      expect((error as Error).message).not.toContain('swordfish');
     });
   }
 
@@ -113,8 +104,8 @@ function blockingClock(): { clock: Clock; fireTimers: () => void } {
   return { clock, fireTimers: () => virtual.advance(MARKER_TIMEOUT_MS) };
 }
 
-for (const { name, title, make, protects: securityOptions = [], waits = {}, fails } of allRows) {
-  if (typeof make === 'function') describe(title, () => testFactory(make, securityOptions, THROWS_ON_TYPO.test(name)));
+for (const { title, make, protects: securityOptions = [], waits = {}, fails } of allRows) {
+  if (typeof make === 'function') describe(title, () => testFactory(make, securityOptions));
   if (typeof fails === 'function')
     describe(title, () => {
       it('sends a background error only to `onError` when `log` is also set', async () =>

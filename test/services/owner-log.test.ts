@@ -1,28 +1,19 @@
-import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
 import { memoryStore, Registry, Tasks } from '../../src/entries/coordination.ts';
 import { withSessions } from '../../src/entries/host/sessions.ts';
 import { RaftNode } from '../../src/entries/raft.ts';
 import { MemoryJournal } from '../../src/entries/storage/memory.ts';
-import { Outbox, sqliteDatabase } from '../../src/entries/transaction.ts';
 import { MemoryNetwork } from '../../src/entries/transport/memory.ts';
 
 /** Programs by a part of the warning that they cause. */
 const programs: Record<string, (log: (level: string, message: string) => void) => Promise<void>> = {
   async 'the tasks mails'(log) {
     await using store = memoryStore({ log });
-    await new Tasks(store, 'mails').add('a', new Set([1]));
+    await new Tasks(store, 'mails').add('a', new Date(0));
   },
   async 'the address 0.0.0.0'(log) {
     await using store = memoryStore();
     await (await new Registry(store, { log }).register('shop', { address: '0.0.0.0:80' })).close();
-  },
-  async 'the send function of quorate_outbox'(log) {
-    const outbox = new Outbox(sqliteDatabase(new DatabaseSync(':memory:')));
-    await outbox.createTable();
-    await outbox.database.transaction((query) => outbox.add(query, { key: 'k', body: 1 }));
-    await using relay = outbox.relay(() => new Error('not thrown'), { log });
-    await relay.idle();
   },
   async 'not a command of a session'(log) {
     const parts = { transport: new MemoryNetwork().transport('a'), journal: new MemoryJournal(), members: { a: null } };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { defaultValue } from '../../scripts/reference/plugin.js';
-import { afterFirstParagraph, deprecatedExports } from '../../scripts/reference/usage.js';
+import { afterFirstParagraph } from '../../scripts/reference/usage.js';
 
 /** Returns how the API reference renders a default value that TypeDoc has wrapped in a code block. */
 function shown(text: string): string {
@@ -37,8 +37,4 @@ it.each([
 ])('`afterFirstParagraph` inserts the example after the first paragraph of the docstring %j', (texts, expected) => {
   const parts = texts.map((text) => ({ kind: 'text', text }) as const);
   expect(afterFirstParagraph(parts, 'EXAMPLE').reduce((all, { text }) => all + text, '')).toBe(expected);
-});
-
-it('an export that is renamed in its export list is deprecated under its public name', () => {
-  expect(deprecatedExports('host')).toContain('tellFailure');
 });

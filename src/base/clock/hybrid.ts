@@ -6,8 +6,7 @@ import { checkBytes } from '../core/bytes.ts';
 import type { Clock } from '../core/clock.ts';
 import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.ts';
 import { checkFunction, checkNumber, checkOptions } from '../core/options.ts';
-import { warnOnce } from '../core/report.ts';
-import { isPromise } from '../core/callback-results.ts';
+import { checkSync } from '../core/callback-results.ts';
 import { checkClock, systemClock } from '../core/system.ts';
 
 /** The largest count within a millisecond: 16 bits. */
@@ -20,9 +19,6 @@ const TIMESTAMP_BYTES = 8;
 
 /** How far a bound may lead a received timestamp. A peer whose clock is far ahead then costs one write a second. */
 const MAX_BOUND_STEP_MS = 1000;
-
-const ASYNC_BOUND_WARNING =
-  'storeBound is not awaited, so timestamps can go back after a crash; write the bound synchronously';
 
 const MIN_TIMESTAMP: HybridTimestamp = /* @__PURE__ */ Object.freeze({ ms: 0, counter: 0 });
 
@@ -59,7 +55,7 @@ export interface HybridClockOptions {
   /**
    * Your function that stores `bound`, an upper limit for all timestamps that the clock makes until it calls the
    * function again. Pass the stored bound as `after` in the next run. The bound must be durable when the function
-   * returns. Called at most once every `maxOffsetMs / 2`, while timestamps are being made. If that is more than a second
+   * returns, so an async function is refused. Called at most once every `maxOffsetMs / 2`, while timestamps are being made. If that is more than a second
    * and a peer's clock is ahead, it can be called once a second. Not needed if your program stores its timestamps anyway.
    *
    * @defaultValue none
@@ -170,8 +166,7 @@ export class HybridClock {
     // bound, and a received timestamp may be its echo, so quick restarts would add up.
     const half = Math.ceil(this.#maxOffsetMs / 2);
     const ms = Math.max(wall + half, receivedMs + Math.min(half, MAX_BOUND_STEP_MS), this.#ms + 1);
-    const returned: unknown = this.#storeBound!({ ms, counter: 0 });
-    if (isPromise(returned)) warnOnce(ASYNC_BOUND_WARNING, 'invalid-option', () => ASYNC_BOUND_WARNING);
+    checkSync<unknown>('storeBound', this.#storeBound!({ ms, counter: 0 }));
     this.#boundMs = ms;
   }
 }

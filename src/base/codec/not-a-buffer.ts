@@ -1,6 +1,6 @@
 /**
- * A `Buffer` is assignable to `Uint8Array`, so TypeScript lets a program store one and expect it back. Returning a
- * `Buffer` would change what existing programs compute, so the bytes warn when they are used as one.
+ * A `Buffer` is assignable to `Uint8Array`, so TypeScript lets a program store one and expect it back. Decoded
+ * bytes are a plain `Uint8Array` on every platform and node, so they warn when they are used as a `Buffer`.
  */
 import { warnOnce } from '../core/report.ts';
 

@@ -3,7 +3,7 @@
  * native TextEncoder and TextDecoder.
  */
 import { warnOnce } from '../core/report.ts';
-import { createDecoder, encoder } from '../core/utf8.ts';
+import { encoder } from '../core/utf8.ts';
 
 /** From this length on, the native TextDecoder is faster than a loop. */
 export const MIN_NATIVE_BYTES = 24;
@@ -26,7 +26,7 @@ const SURROGATE_LEAD = 0xed;
 const KEY_CACHE_SLOTS = 256;
 const MAX_CACHED_KEY_BYTES = 24;
 
-const nativeDecoder = /* @__PURE__ */ createDecoder({ fatal: true, ignoreBOM: true });
+const nativeDecoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Writes a string as UTF-8, and returns the number of bytes written: at most three per UTF-16 code unit. */
 export function encodeText(text: string, bytes: Uint8Array, start: number): number {

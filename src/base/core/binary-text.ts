@@ -1,5 +1,5 @@
 /** Conversions between bytes, base64 and binary strings, which hold one byte per character. */
-import { createDecoder, encoder } from './utf8.ts';
+import { encoder } from './utf8.ts';
 
 /** The number of arguments that is safe to pass in one call on all engines. */
 const MAX_ARGUMENTS = 8192;
@@ -8,7 +8,7 @@ const MAX_ARGUMENTS = 8192;
 const MIN_NATIVE_BYTES = 65;
 
 /** Does not strip a leading byte-order mark, because that would change a stored key that begins with U+FEFF. */
-const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
+const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { ignoreBOM: true });
 
 const ASCII = /^[\0-\x7F]*$/;
 

@@ -91,12 +91,9 @@ export function brand(error: QuorateError, name: BrandedClass): void {
   Object.defineProperty(error, CLASS_BRAND, { value: name });
 }
 
-/**
- * Like `instanceof`, but also works if several copies of the package are loaded. Compatibility: errors from older
- * versions have no brand, so their `name` is compared instead.
- */
+/** Like `instanceof`, but also works if several copies of the package are loaded. */
 export function hasBrand(error: QuorateError, name: BrandedClass): boolean {
-  return (CLASS_BRAND in error ? error[CLASS_BRAND] : error.name) === name;
+  return Reflect.get(error, CLASS_BRAND) === name;
 }
 
 /**

@@ -1,16 +1,17 @@
-/** Encodes users' values as JSON, and warns of the parts that do not survive a round trip. */
+/** Encodes users' values as JSON. Refuses the parts that JSON loses, and warns of those whose type it changes. */
+import { QuorateError } from './errors.ts';
 import { warnerOf, type WarningOwner } from './report.ts';
 
 /** Where a value is stored, and how it is read. */
 export interface JsonTarget {
-  /** Names the value in the warning, which is logged once for each label and kind of change. */
+  /** Names the value in messages. A warning is logged once for each label and kind of change. */
   readonly label: string;
   /** Tells equal labels apart, such as the name of a saga. */
   readonly scope?: string;
   readonly owner: WarningOwner;
   /**
    * Whether the reader gets the writer's type. If the reader gets `unknown`, or a schema restores the value, then a
-   * conversion such as that of a `Date` contradicts no type, and only lost data causes a warning.
+   * conversion such as that of a `Date` contradicts no type, and causes no warning.
    */
   readonly isTyped: boolean;
 }
@@ -22,24 +23,36 @@ interface Change {
 }
 
 /**
- * Encodes a user's value for storage, and warns if it will come back changed.
+ * Encodes a user's value for storage, and warns if a part will come back with another type.
  *
  * @param stringify - writes the JSON, and throws for the values that the API refuses, including circular ones
+ * @throws QuorateError with code `not-encodable` if JSON loses data
  */
 export function encodeJson<Text>(value: unknown, target: JsonTarget, stringify: (value: unknown) => Text): Text {
   const text = stringify(value);
-  warnOfJsonChange(value, target);
+  checkJsonChange(value, target);
   return text;
 }
 
 /** The second half of {@link encodeJson}, for a value that was encoded elsewhere. */
+export function checkJsonChange(value: unknown, target: JsonTarget): void {
+  if (findJsonChange(value, target.isTyped) === undefined) return;
+  const loss = findJsonChange(value, false);
+  if (loss !== undefined) throw new QuorateError('not-encodable', describeChange(target.label, loss));
+  warnOfJsonChange(value, target);
+}
+
+/** Warns if a part of a value will come back changed, even if data is lost. */
 export function warnOfJsonChange(value: unknown, { label, scope = '', owner, isTyped }: JsonTarget): void {
   const first = findJsonChange(value, isTyped);
   if (first === undefined) return;
   const change = findJsonChange(value, false) ?? first; // a harmless `Date` must not hide lost data
-  const kind = `${scope} ${label} ${change.problem}`;
-  const where = change.path === '' ? '' : ` (at ${change.path.replace(/^\./, '')})`;
-  warnerOf(owner)(kind, 'not-encodable', () => `${label} has ${change.problem}${where}; convert it to plain data`);
+  warnerOf(owner)(`${scope} ${label} ${change.problem}`, 'not-encodable', () => describeChange(label, change));
+}
+
+function describeChange(label: string, { problem, path }: Change): string {
+  const where = path === '' ? '' : ` (at ${path.replace(/^\./, '')})`;
+  return `${label} has ${problem}${where}; convert it to plain data`;
 }
 
 /** Finds the first part that JSON changes. The value must not be circular. See {@link JsonTarget.isTyped}. */

@@ -1,7 +1,7 @@
 /** Validation of user options: checks of values, and detection of unknown or misspelled option names. */
 import { InvalidOptionError, QuorateError } from './errors.ts';
 import { isObject } from './is-object.ts';
-import { createWarnOnce, warnerOf, warnOnce, type WarningOwner } from './report.ts';
+import { resolveLogOption, resolveOnError, createWarnOnce, warnerOf, warnOnce, type WarningOwner } from './report.ts';
 import { findIntendedOption, isWithinEditDistance } from './spelling.ts';
 
 const MAX_SAFE_INTEGER = 2 ** 53 - 1;
@@ -153,7 +153,7 @@ function parseKeys(keys: string): ReadonlySet<string> {
  * @param owner - the object whose method is called. Each warning is emitted once per owner, unless the options include
  *   their own `log`.
  * @returns the options
- * @throws QuorateError with code `unknown-option`
+ * @throws QuorateError with code `unknown-option`; InvalidOptionError for an invalid `log` or `onError`
  */
 export function checkOptionKeys<Options extends object | undefined, const Keys extends string>(
   apiName: string,
@@ -164,6 +164,9 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
   if (!isObject(options)) return options;
   const knownKeys = parseKeys(keys);
   const values = options as Readonly<Record<string, unknown>>;
+  // Some parts read these two only after their first failure, which is too late to refuse them.
+  if (values['log'] !== undefined && knownKeys.has('log')) resolveLogOption(options);
+  if (values['onError'] !== undefined && knownKeys.has('onError')) resolveOnError(options);
   for (const key of Object.keys(values)) {
     if (knownKeys.has(key) || values[key] === undefined) continue;
     const intended = findIntendedOption(key, values, [...knownKeys]);

@@ -139,8 +139,8 @@ export function markRefusal<Received extends QuorateError>(error: Received, isRe
 }
 
 /**
- * The outcome of an error in messages and records that only this library reads. Compatibility: older versions cannot
- * keep a refusal definite, so they get `failed`, and ignore `afterEffects`.
+ * The outcome of an error in messages and records that only this library reads. A definite refusal is `failed`,
+ * and `afterEffects` says that earlier parts of the call may have taken effect.
  */
 export function outcomeFields(error: QuorateError): { readonly outcome: Outcome; readonly afterEffects?: true } {
   const { outcome } = error;

@@ -42,7 +42,7 @@ export function findIntendedOption(
   const misspelled = findWithinTypos(0, 0) ?? findWithinTypos(1, 3) ?? findWithinTypos(2, 8);
   // A looser match counts only if it would enable or set an option that is missing. `ssl: false` enables nothing.
   if (misspelled !== undefined || !options[key]) return misspelled;
-  const missing = knownKeys.filter((name) => options[name] === undefined);
+  const missing = knownKeys.filter((name) => options[name] === undefined).sort((a, b) => a.length - b.length);
   const synonym = missing.find((name) => name === SYNONYMS[stem]);
   if (synonym !== undefined) return synonym;
   // A quantity without its qualifier, such as `timeout` for `callTimeoutMs`.

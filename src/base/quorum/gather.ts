@@ -9,9 +9,9 @@ import type { NodeId } from '../core/node-id.ts';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.ts';
 import { isError, reasonOf } from '../core/reason.ts';
 import { ignoreRejection, isPromise } from '../core/callback-results.ts';
+import { throwIfFailure } from '../core/response.ts';
 import { checkClock } from '../core/system.ts';
 import { checkSignal, holdProcess, linkAbortToBody, onAbort, onDeadline } from '../waiting/index.ts';
-import { checkResponse } from '../core/check-response.ts';
 import { isErrorStatus, isServerFailure, responseStatusOf } from '../core/http-status.ts';
 import { isUsersOwn } from '../core/outcome.ts';
 import { hasReached } from './reached.ts';
@@ -56,8 +56,7 @@ export interface GatherOptions<Answer> extends QuorumOptions {
    * Whether an answer counts as a yes: a truthy result is a yes, and a falsy one is a no. `gather` awaits a promise. If
    * it throws, the error counts as that member's error.
    *
-   * @defaultValue every answer is a yes, except a `Response` from `fetch` with status 401, 403, 407, 408, 429, or 5xx
-   * other than 501
+   * @defaultValue every answer is a yes, except an `Error`, and a `Response` that is not `ok`
    */
   readonly accepts?: (answer: Answer, member: NodeId) => boolean;
   /**
@@ -287,7 +286,7 @@ export class GatherCall<Answer> {
 
   #accepts(answer: Answer, member: NodeId): boolean | PromiseLike<boolean> {
     if (this.#options.accepts) return this.#options.accepts(answer, member);
-    checkResponse('request', answer, 'gather');
+    throwIfFailure('request', answer);
     return true;
   }
 

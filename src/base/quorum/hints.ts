@@ -4,8 +4,8 @@
 import { OverloadedError } from '../core/errors.ts';
 import type { NodeId } from '../core/node-id.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.ts';
+import { throwIfFailure } from '../core/response.ts';
 import { checkSignal } from '../waiting/index.ts';
-import { checkResponse } from '../core/check-response.ts';
 import { copyData } from '../core/copy-data.ts';
 import { asOneCall } from '../core/outcome.ts';
 
@@ -78,7 +78,8 @@ export class Hints<Value> {
    * resolves, so it may be delivered twice after a crash. Stops at the first delivery that rejects, and keeps the rest.
    *
    * @returns how many values were delivered
-   * @throws whatever `deliver` rejects with; QuorateError with code `not-received` if it resolves with an HTTP error
+   * @throws the error that `deliver` throws or returns; QuorateError with code `not-received` if it returns a `Response`
+   * that is not `ok`
    * @throws OverloadedError when another hand-off to this home is running
    * @throws `signal.reason` if the signal aborts. A running delivery ends first, so pass the signal on in `deliver`
    */
@@ -97,7 +98,7 @@ export class Hints<Value> {
         for (; values.length > 0; delivered++) {
           checkSignal(signal);
           const delivery = Promise.resolve(deliver(values.first, signal));
-          await write(delivery.then((answer) => checkResponse('deliver', answer)));
+          await write(delivery.then((answer) => throwIfFailure('deliver', answer)));
           values.removeFirst();
           this.#count--;
         }

@@ -5,7 +5,7 @@ import { makeSystem, type QuorumSystem } from './system.ts';
 
 /** The size of a majority of `size` members: more than half. Returns 0 for 0 members. @throws InvalidOptionError */
 export function majoritySize(size: number): number {
-  if (typeof size === 'object' || !(size >= 0)) throw new InvalidOptionError('size', size, 'the number of members');
+  if (typeof size !== 'number' || !(size >= 0)) throw new InvalidOptionError('size', size, 'the number of members');
   return size && (size >> 1) + 1;
 }
 

@@ -41,7 +41,7 @@ export function hasReached({ program }: QuorumSystem, memberValues: ArrayLike<nu
  * Exact for every system. `Infinity` if every set is a quorum. Allocates nothing. O(n²) in the parts of a threshold.
  *
  * @param memberValues - one value for each of `system.members`, in that order. `undefined`, `null` and NaN count as `-Infinity`
- * @throws InvalidOptionError for a value that cannot be compared, such as a promise
+ * @throws InvalidOptionError for a value that is not a number
  */
 export function reached(system: QuorumSystem, memberValues: ArrayLike<number>): number {
   if (memberValues?.length === undefined)
@@ -65,7 +65,7 @@ export function highestReached(
     for (let i = 0; i < parts; i++) {
       let value = i < nestedCount ? values[top + i]! : memberValues[program[at + i]!]!;
       if (typeof value !== 'number' || Number.isNaN(value))
-        value = toComparable(members[program[at + i]!]!, value, missing);
+        value = valueIfMissing(members[program[at + i]!]!, value, missing);
       // Insertion sort: keep the values of this system's parts in descending order.
       let slot = top + i;
       for (; slot > top && values[slot - 1]! < value; slot--) {
@@ -86,15 +86,8 @@ export function highestReached(
   return values[0]!;
 }
 
-/**
- * Converts a member's non-numeric value so that `<` orders it numerically. Bigints and dates already compare correctly.
- * Numeric strings are parsed, because '10' < '9' as strings.
- */
-function toComparable(member: string, value: unknown, missing: number): number {
+/** Returns `missing` for a member without a value. Other types are refused, since '10' < '9' as strings. */
+function valueIfMissing(member: string, value: unknown, missing: number): number {
   if (value === undefined || value === null || Number.isNaN(value)) return missing;
-  const number = Number(value);
-  if (typeof value === 'string') {
-    if (Math.abs(number) <= Number.MAX_SAFE_INTEGER) return number;
-  } else if (Number.isNaN(number)) throw new InvalidOptionError(`the value of ${member}`, value, 'a number');
-  return value as number;
+  throw new InvalidOptionError(`the value of ${member}`, value, 'a number');
 }

@@ -1,8 +1,8 @@
 import { InvalidOptionError } from '../core/errors.ts';
 import type { NodeId } from '../core/node-id.ts';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.ts';
+import { throwIfFailure } from '../core/response.ts';
 import { checkClock } from '../core/system.ts';
-import { checkResponse } from '../core/check-response.ts';
 import { onDeadline } from '../waiting/index.ts';
 import { isQuorum } from './decide.ts';
 import {
@@ -33,7 +33,7 @@ export interface ReadRepairOptions<Answer> extends QuorumOptions {
   readonly read: MemberRequest<Answer>;
   /**
    * Stores a value at a member, unless it has the same or a newer one. Resolves when that is durable. Must be harmless
-   * to repeat.
+   * to repeat. A returned `Response` that is not `ok` is a failure, so return nothing for a 409 from a newer member.
    */
   readonly write: (member: NodeId, answer: Answer, signal: AbortSignal) => PromiseLike<unknown>;
   /**
@@ -102,7 +102,7 @@ export async function readRepair<Answer>(
       const confirm = async (member: NodeId): Promise<boolean> => {
         if (!candidates.includes(member)) return false;
         const answer = await answers.get(member)!;
-        checkResponse('read', answer);
+        throwIfFailure('read', answer);
         return isCurrent(answer);
       };
       const waitMs = Math.max(1, Math.min(LATE_READS_MS, (deadline - clock.now()) / 10));
@@ -117,7 +117,7 @@ export async function readRepair<Answer>(
     if (isQuorum(systems.write, upToDateMembers)) return { value, repaired: [] };
 
     const store = async (member: NodeId, signal: AbortSignal): Promise<void> => {
-      if (!upToDateMembers.includes(member)) checkResponse('write', await write(member, value, signal));
+      if (!upToDateMembers.includes(member)) throwIfFailure('write', await write(member, value, signal));
     };
     const writes = new GatherCall(store, systems.write, {
       ...gatherOptions,

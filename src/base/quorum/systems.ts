@@ -136,7 +136,7 @@ export function hierarchical(groups: readonly (readonly NodeId[] | Readonly<Reco
   const members = pairs.flatMap((group) => group.map(([id]) => id));
   checkMembers('groups', members);
   // Groups whose members all have weight 0 do not vote. The weights are validated later, by `weighted`.
-  const voting = pairs.filter((group) => group.some(([, weight]) => Number(weight) !== 0));
+  const voting = pairs.filter((group) => group.some(([, weight]) => weight !== 0));
   if (voting.length === 0)
     throw new InvalidOptionError('groups', `${pairs.length} groups`, 'at least one group with a weight above 0');
   return choose(majoritySize(voting.length), ...voting.map((group) => weighted(group)));

@@ -97,7 +97,6 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
 
   /** Opens a reader. @param follower - set by the parts of this library, which always begin with the current value */
   [Symbol.asyncIterator](follower?: Follower): AsyncIterableIterator<Value> {
-    if (this.next !== Feed.prototype.next) return this; // Compatibility: a program can filter by replacing `next`.
     const cursor = follower === undefined && !this.#cursors.has(this.#own) ? this.#own : { ...follower };
     this.#cursors.add(cursor);
     const reader: AsyncIterableIterator<Value> = {

@@ -122,7 +122,7 @@ interface RetryHints {
   readonly retryAfterMs?: number | undefined;
   /** The delay that a {@link RetryLaterError} requested. */
   readonly requestedDelayMs?: number | undefined;
-  /** Compatibility: whether the handler failed only because it called a component that was closed during shutdown. */
+  /** Whether the handler failed only because it called a component that was closed during shutdown. */
   readonly wasInterruptedByShutdown?: boolean;
 }
 

@@ -3,11 +3,11 @@
  * stop a handler that ignores its signal, so the runner reports such a handler, waits for it for a limited time, and
  * then abandons it.
  */
-import { warnIfErrorReturned } from '../core/check-response.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
 import { QuorateError, TimeoutError } from '../core/errors.ts';
 import { checkNumber } from '../core/options.ts';
-import type { Report, WarnOnce } from '../core/report.ts';
+import type { Report } from '../core/report.ts';
+import { throwIfFailure } from '../core/response.ts';
 import { waitAtMost } from './timeout.ts';
 import { sleepInBackground } from './sleep.ts';
 import { trackLastError, onAbort, withAnySignal, type LastError } from './signals.ts';
@@ -103,7 +103,7 @@ export class Attempt {
   }
 
   /**
-   * Whether the handler has accessed `signal`. Compatibility: without the signal, a handler cannot have stopped early
+   * Whether the handler has accessed `signal`. Without the signal, a handler cannot have stopped early
    * because of an abort, so its result may still count as a success.
    */
   get hasSignal(): boolean {
@@ -148,9 +148,8 @@ export class Attempt {
 
 /** Options of a {@link Runner}. */
 interface RunnerOptions {
-  /** Names the handler in warnings, such as `the handler of the queue mails`. */
+  /** Names the handler in errors, such as `the handler of the queue mails`. */
   readonly name: string;
-  readonly warnOnce: WarnOnce;
   readonly clock: Clock;
   /** The timeout of an attempt; may be `Infinity`. */
   readonly timeoutMs: number;
@@ -228,7 +227,7 @@ export class Runner {
   }
 
   async #run(attemptOptions: AttemptOptions, call: (attempt: Attempt) => unknown, attempt: Attempt): Promise<unknown> {
-    const { clock, timeoutMs, createTimeoutError, name, warnOnce } = this.#options;
+    const { clock, timeoutMs, createTimeoutError, name } = this.#options;
     const { what, signal } = attemptOptions;
     if (signal?.aborted === true) attempt.abort(signal.reason);
     attempt.throwIfAborted();
@@ -248,7 +247,7 @@ export class Runner {
       });
       if (timeout !== undefined) throw timeout;
       if (attempt.hasSignal) attempt.signal.throwIfAborted();
-      warnIfErrorReturned(name, result, warnOnce);
+      throwIfFailure(name, result);
       return result;
     } catch (thrown) {
       throw attempt.reason ?? thrown;

@@ -51,7 +51,7 @@ const hooks: StopHook[] = [];
 let isStopping = false;
 let stopped = Promise.resolve();
 /**
- * Whether the program had its own signal handler when the first signal arrived. Compatibility: the handler of NestJS
+ * Whether the program had its own signal handler when the first signal arrived. The handler of NestJS
  * removes itself when it is done, and re-raises the signal. That must not be taken for a second Ctrl-C, which forces an
  * exit.
  */
@@ -173,7 +173,7 @@ async function runHook({ stop, report }: StopHook): Promise<true> {
 }
 
 /**
- * An `uncaughtException` handler that swallows `closed` errors during shutdown. Compatibility: pending calls reject
+ * An `uncaughtException` handler that swallows `closed` errors during shutdown. Pending calls reject
  * when their component stops. If the program does not catch that, the process would crash before the other components
  * have stopped.
  */
@@ -182,7 +182,7 @@ function ignoreClosed(error: unknown): void {
 }
 
 /**
- * Compatibility: counts the listeners of the widely used package `signal-exit`. They can be ignored, because they act
+ * Counts the listeners of the widely used package `signal-exit`. They can be ignored, because they act
  * only if there is no other listener.
  */
 function countPassiveHandlers(): number {

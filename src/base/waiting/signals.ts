@@ -117,7 +117,7 @@ export function hasStreamingBody(result: unknown): result is object {
  * result has a streaming body. As with `fetch`, the caller can then still abort reading the body. The link is weak: it
  * ends when the result and the controller's signal are garbage-collected.
  *
- * Compatibility: other results are not linked, since a late abort could undo finished work.
+ * Other results are not linked, since a late abort could undo finished work.
  */
 export function linkAbortToBody(result: unknown, controller: AbortController, signal: AbortSignal | undefined): void {
   if (signal === undefined || !hasStreamingBody(result)) return;

@@ -125,8 +125,7 @@ export function isProcessStopping(): boolean {
  * another engine. That code may still use this engine, so all work in the process is drained first. If nothing is
  * running, workers stay active, since a later callback may need them.
  *
- * Compatibility: this supports programs that register each engine with `stopOnSignals`, instead of letting an app order
- * the shutdown. Do not extend it to further kinds of work.
+ * A program without an app registers each engine with `stopOnSignals`, so nothing else orders the shutdown.
  *
  * @param owner - the engine that is closing; `close` itself stops that engine's work
  * @param appWork - the work of the app that is closing

@@ -51,7 +51,7 @@ export function resolveNodeOptions(
   };
 }
 
-/** Returns the options `onError` and `log`, if set. An invalid value is left out, with a warning. */
+/** Returns the options `onError` and `log`, if set. @throws InvalidOptionError */
 export function checkReporting({ onError, log }: ReportOptions): ReportOptions {
   return { ...(resolveOnError({ onError }) && { onError }), ...(resolveLogOption({ log }) && { log }) };
 }

@@ -1,5 +1,5 @@
 /** A template tag for SQL, whose fragments can be nested and run on any dialect. */
-import { createDecoder, encoder } from '../../base/core/utf8.ts';
+import { encoder } from '../../base/core/utf8.ts';
 import type { SqlDialect } from './database.ts';
 import type { DriverQuery, Row } from './query.ts';
 import { statement } from './statement.ts';
@@ -62,7 +62,7 @@ export function toBatches<Item>(items: readonly Item[]): (readonly Item[])[] {
   );
 }
 
-const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
+const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Reads a text column, which MySQL returns as bytes. */
 export function textOf(value: unknown): string {

@@ -110,7 +110,7 @@ export function silentSuccessorError(id: NodeId): QuorateError {
 }
 
 /** The requested list of members is invalid. Code `invalid-change`. */
-export function invalidChangeError(): QuorateError {
+function invalidChangeError(): QuorateError {
   return new QuorateError(
     'invalid-change',
     `the change is invalid: a cluster needs 1 to ${MAX_MEMBERS} members, each named once, and at least one voter`,

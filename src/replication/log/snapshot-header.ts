@@ -27,7 +27,7 @@ export function encodeHeader(header: Uint8Array): Uint8Array {
  *
  * @throws MalformedError when the stated length of the header exceeds `MAX_HEADER_BYTES`
  */
-export function headerOf(bytes: Uint8Array): Uint8Array | undefined {
+function headerOf(bytes: Uint8Array): Uint8Array | undefined {
   if (bytes.length < LENGTH_BYTES) return undefined;
   const length = new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(0);
   if (length > MAX_HEADER_BYTES) throw new MalformedError(`the snapshot's header claims ${length} bytes`);

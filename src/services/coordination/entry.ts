@@ -1,4 +1,4 @@
-import { createDecoder, encoder, type Utf8Decoder } from '../../base/core/utf8.ts';
+import { encoder } from '../../base/core/utf8.ts';
 
 /**
  * A key with its value and revision. `JSON.stringify` writes `key`, `text` and `revision`, the revision as a string.
@@ -14,7 +14,7 @@ export interface Entry {
 }
 
 /** A UTF-8 decoder that keeps a leading byte order mark, since the mark is part of the key or value. */
-export const decoder: Utf8Decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
+export const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { ignoreBOM: true });
 
 /**
  * The {@link Entry} that an engine returns. It does not copy the bytes, so do not change them afterwards.

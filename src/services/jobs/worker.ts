@@ -1,7 +1,7 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { Histogram } from '../../base/core/histogram.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
-import { reporter, createWarnOnce, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
 import {
   expectWork,
   holdProcess,
@@ -116,7 +116,6 @@ export class Worker implements AsyncDisposable {
     const { timeoutMs } = rules;
     this.#runner = new Runner({
       name: `the handler of the queue ${queue}`,
-      warnOnce: createWarnOnce(reporting),
       clock,
       timeoutMs,
       createTimeoutError: (what) => timeoutError(what, timeoutMs),

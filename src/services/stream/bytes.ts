@@ -5,7 +5,7 @@
 import { toBase64 } from '../../base/core/binary-text.ts';
 import { equalBytes } from '../../base/core/bytes.ts';
 import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { byteLength, createDecoder, encoder } from '../../base/core/utf8.ts';
+import { byteLength, encoder } from '../../base/core/utf8.ts';
 import { hashKey128 } from '../../base/hashing/key.ts';
 import type { NewRecord } from './engine.ts';
 
@@ -18,7 +18,7 @@ const PREFIX = 'base64:';
 const NO_VALUE = 'null';
 const MAX_KEY_BYTES = 255;
 
-const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
+const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** A value as text, with U+FFFD for bytes that are not UTF-8. */
 export function lossyText(value: Value): string {

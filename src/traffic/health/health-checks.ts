@@ -13,10 +13,10 @@ import {
 import { Listeners } from '../../base/core/listeners.ts';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import { isResourceExhausted } from '../../base/core/reason.ts';
-import { reporter, createWarnOnce, type LogOptions, type Report } from '../../base/core/report.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { reporter, type LogOptions, type Report } from '../../base/core/report.ts';
+import { systemRandom, checkClock } from '../../base/core/system.ts';
 import { markAsBackground, holdRequest } from '../../base/waiting/index.ts';
-import { checkRandom, createResultInterpreter } from './check-results.ts';
+import { failureFromResult } from './check-results.ts';
 import { onFairTimeout } from './fair-timeout.ts';
 import { ScaleUp } from './scale-up.ts';
 import type { HealthSource } from './health-source.ts';
@@ -42,8 +42,6 @@ export interface Thresholds {
 /**
  * Records a check's result in `state`, like HAProxy's `rise` and `fall`. A success resets the count of failures, and a
  * failure resets the count of successes. Returns whether the health has changed.
- *
- * @group Inner
  */
 export function countResult(state: ThresholdState, success: boolean, thresholds: Thresholds): boolean {
   state.successes = success ? state.successes + 1 : 0;
@@ -56,10 +54,9 @@ export function countResult(state: ThresholdState, success: boolean, thresholds:
 }
 
 /**
- * Checks a server. It fails if it throws or rejects, or if its result is an error, `{ ok: false }`,
- * `{ healthy: false }` or a response with a 5xx status other than 501. `false` fails once the check has passed with
- * another result for any server; until then it passes with a warning. Any other result passes, including `undefined`.
- * For a function that returns a boolean, use the option `isHealthy`.
+ * Checks a server. It fails if it throws or rejects, or if its result is `false`, an `Error`, `{ ok: false }`,
+ * `{ healthy: false }`, a `Response` that is not `ok`, or another HTTP response with a status from 400 up. Any other
+ * result passes, including `undefined`.
  *
  * The signal aborts after `timeoutMs`, or when the server is removed; a later result is ignored.
  */
@@ -70,7 +67,7 @@ const MAX_DELAY_MS = 86_400_000;
 
 /** Options of {@link HealthChecks}. */
 export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
-  /** Checks one server, and throws if it is unhealthy: `httpCheck()` or `tcpCheck()` from `quorate/health/node`. */
+  /** Checks one server, and throws or returns `false` if it is unhealthy, such as `httpCheck()` or `tcpCheck()` from `quorate/health/node`. */
   readonly check: HealthCheck;
   /**
    * Returns whether a server is healthy. Throwing or timing out counts as `false`. Pass it instead of `check`; if you
@@ -131,7 +128,7 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
    * How many checks run at a time; others wait. A hung check counts until it times out, so with more servers than this,
    * many hung servers delay the other checks.
    *
-   * @defaultValue 100
+   * @defaultValue no limit: each server has one check at a time
    */
   readonly maxConcurrent?: number;
   /** The maximum number of servers. @defaultValue 10000 */
@@ -161,9 +158,9 @@ type Settings = Required<Omit<HealthChecksOptions, 'check' | 'isHealthy' | 'onEr
 function resolveSettings(options: Partial<HealthChecksOptions>): Settings {
   const { intervalMs = 2000, timeoutMs = 5000, healthyThreshold = 2, unhealthyThreshold = 3, jitter = 0.1 } = options;
   const { fastIntervalMs = intervalMs, downIntervalMs = intervalMs, firstCheckWithinMs = intervalMs } = options;
-  const { initiallyHealthy = true, firstDecides = false, maxConcurrent = 100, maxNodes = 10_000 } = options;
+  const { initiallyHealthy = true, firstDecides = false, maxNodes = 10_000, maxConcurrent = maxNodes } = options;
   const times = { intervalMs, fastIntervalMs, downIntervalMs, timeoutMs };
-  const counts = { healthyThreshold, unhealthyThreshold, maxConcurrent, maxNodes };
+  const counts = { healthyThreshold, unhealthyThreshold, maxNodes, maxConcurrent };
   for (const [name, ms] of Object.entries(times)) checkNumber(name, ms, { min: 1, max: MAX_DELAY_MS });
   for (const [name, count] of Object.entries(counts)) checkNumber(name, count, { min: 1 });
   checkNumber('firstCheckWithinMs', firstCheckWithinMs, { min: 0, max: MAX_DELAY_MS });
@@ -230,7 +227,6 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #startListeners = new Listeners<[node: string]>();
   /** Servers that wait for their check, oldest first. */
   readonly #dueServers = new Set<ServerState>();
-  readonly #failureFromResult: (checkResult: unknown) => Error | null;
   /** When the next check of each server is due, if checks start on demand. */
   #dueAt: WeakMap<ServerState, number> | undefined;
   readonly #scaleUp = new ScaleUp();
@@ -241,11 +237,10 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   constructor(options: HealthChecksOptions | IsHealthyOptions) {
     checkOptions('options', options, 'an object with a check');
     checkOptionKeys('HealthChecks', options, HEALTH_CHECKS_KEYS);
-    this.#failureFromResult = createResultInterpreter(createWarnOnce(options));
     this.#check = combineChecks(options);
     this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
     this.#settings = resolveSettings(options);
-    this.#random = checkRandom(options.random);
+    this.#random = options.random ?? systemRandom;
     this.#clock = checkClock(options.clock);
   }
 
@@ -410,7 +405,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       controller.abort(new ClosedError(description));
     };
     new Promise((resolve) => resolve(this.#check(server.node, { signal: markAsBackground(controller.signal) }))).then(
-      (checkResult) => end({ error: this.#failureFromResult(checkResult) }),
+      (checkResult) => end({ error: failureFromResult('check', checkResult) }),
       (error: unknown) => end({ error: error ?? new Error('the check failed without a reason') }),
     );
   }

@@ -5,7 +5,10 @@ import type { ReportOptions } from '../../base/core/report.ts';
 /** The steps for each server, in this order. */
 export type RestartStep = 'check' | 'drain' | 'idle' | 'stop' | 'start' | 'healthy' | 'admit';
 
-/** The functions that restart a server. If one of them rejects or throws, that step has failed. */
+/**
+ * The functions that restart a server. A step fails if its function throws or rejects, or returns an `Error` or a
+ * `Response` that is not `ok`.
+ */
 export interface RestartActions {
   /**
    * Keeps new requests away from the server. For example, make its health check fail, stop its heartbeats, or tell the
@@ -56,7 +59,7 @@ export interface RollingRestartOptions extends ReportOptions {
    * How long to wait after `drain` for clients to notice it, in milliseconds. Use the interval of their health checks
    * times the number of failed checks that they require, plus a tenth for jitter.
    *
-   * @defaultValue 5000. The defaults of `HealthChecks` need 7000
+   * @defaultValue 7000, which the defaults of `HealthChecks` need
    */
   readonly noticeMs?: number;
   /**

@@ -2,7 +2,8 @@
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { TimeoutError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptions } from '../../base/core/options.ts';
-import { reporter, createWarnOnce, type Report, type WarnOnce } from '../../base/core/report.ts';
+import { reporter, type Report } from '../../base/core/report.ts';
+import { throwIfFailure } from '../../base/core/response.ts';
 import { checkClock } from '../../base/core/system.ts';
 import { sleep, sleepInBackground } from '../../base/waiting/index.ts';
 import { failureFromResult } from './check-results.ts';
@@ -56,7 +57,6 @@ export class RestartRunner {
   readonly #options: RollingRestartOptions;
   readonly #clock: Clock;
   readonly #report: Report<[node: string, call: string]>;
-  readonly #warnOnce: WarnOnce;
   readonly #durations: Readonly<Record<keyof RollingRestartOptions & `${string}Ms`, number>>;
 
   constructor(nodes: readonly string[], actions: RestartActions, options: RollingRestartOptions) {
@@ -66,9 +66,8 @@ export class RestartRunner {
     this.#clock = checkClock(options.clock);
     const fieldsOf = (node: string, call: string): Record<string, string> => ({ node, call });
     this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', fieldsOf);
-    this.#warnOnce = createWarnOnce(options);
     this.#durations = {
-      noticeMs: checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 }),
+      noticeMs: checkNumber('noticeMs', options.noticeMs ?? 7000, { min: 0 }),
       idleDeadlineMs: checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 }),
       healthyDeadlineMs: checkNumber('healthyDeadlineMs', options.healthyDeadlineMs ?? 60_000, { min: 1 }),
       stepDeadlineMs: checkNumber('stepDeadlineMs', options.stepDeadlineMs ?? 60_000, { min: 1 }),
@@ -107,7 +106,10 @@ export class RestartRunner {
       return runStep(node, name, action);
     };
     const stepWithTimeout = (name: RestartStep, action: () => unknown): Promise<void> =>
-      step(name, () => this.#withTimeout(this.#durations.stepDeadlineMs, `the step "${name}" of ${node}`, action));
+      step(name, async () => {
+        const description = `the step "${name}" of ${node}`;
+        throwIfFailure(description, await this.#withTimeout(this.#durations.stepDeadlineMs, description, action));
+      });
     const admit = async (): Promise<void> => {
       await stepWithTimeout('admit', () => actions.admit?.(node));
       if (actions.admit) this.drained.delete(node);
@@ -190,7 +192,7 @@ export class RestartRunner {
       const inFlight = await this.#withTimeout(this.#durations.stepDeadlineMs, description, () =>
         this.#actions.inFlight?.(node),
       );
-      if (String(inFlight).trim() === '0') return; // the count may be a string, such as a response body
+      if (inFlight === 0) return;
       await sleepInBackground(this.#clock, Math.min(this.#durations.pollMs, remainingMs), signal);
     }
   }
@@ -260,7 +262,7 @@ export class RestartRunner {
     try {
       const answer = await this.#withTimeout(withinMs, node, ask);
       if (!answer) return { healthy: false };
-      const cause = failureFromResult('isHealthy', answer, this.#warnOnce) ?? undefined;
+      const cause = failureFromResult('isHealthy', answer) ?? undefined;
       return { healthy: cause === undefined, cause };
     } catch (cause) {
       return { healthy: false, cause };

@@ -3,11 +3,14 @@
  * throws.
  */
 import type { Clock } from '../../base/core/clock.ts';
-import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.ts';
+import { isUnavailable, isErrorStatus, responseStatusOf } from '../../base/core/http-status.ts';
 import { causesOf, retryAfterOf } from '../../base/core/reason.ts';
 import { warnOnce } from '../../base/core/report.ts';
-import { isErrorResponse, isPolicyFailure } from '../../base/core/response.ts';
+import { isErrorResponse } from '../../base/core/response.ts';
 import { parseRetryAfter } from '../../base/core/system.ts';
+
+/** Policies count only temporary errors as failures. Any other status would recur, even with a healthy server. */
+const isTemporaryStatus = (status: number): boolean => isUnavailable(status) && status !== 505;
 
 /** The fields used from a `Response`, including responses from `undici` and `node-fetch`. */
 interface HttpResponse {
@@ -36,7 +39,7 @@ export class ReturnedFailure extends Error {
 
 /** Returns a {@link ReturnedFailure} if the result is a failed `Response`, otherwise `undefined`. */
 export function responseFailureOf(result: unknown): ReturnedFailure | undefined {
-  return isErrorResponse(result) && isPolicyFailure(result.status)
+  return isErrorResponse(result) && isTemporaryStatus(result.status)
     ? new ReturnedFailure(result.status, result)
     : undefined;
 }

@@ -1,5 +1,4 @@
 import { checkAtLeast, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
-import { numberSource } from '../../base/core/callback-results.ts';
 import { systemNow } from '../../base/core/system.ts';
 import { TimeWindow } from './breaker/outcome-window.ts';
 
@@ -42,7 +41,7 @@ export class RetryBudget {
     checkAtLeast('windowMs', windowMs, 1);
     this.#reserve = (minPerSecond * windowMs) / 1000;
     this.#window = new TimeWindow(windowMs);
-    this.#now = numberSource('now', now, systemNow);
+    this.#now = now ?? systemNow;
   }
 
   /** How many retries may be made now. */

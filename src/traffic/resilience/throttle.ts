@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
-import { ignoreRejection, numberSource } from '../../base/core/callback-results.ts';
+import { ignoreRejection } from '../../base/core/callback-results.ts';
 import { checkClock, systemRandom } from '../../base/core/system.ts';
 import { onAbort } from '../../base/waiting/index.ts';
 import { TimeWindow } from './breaker/outcome-window.ts';
@@ -87,7 +87,7 @@ export class AdaptiveThrottle implements Policy {
     this.#recentlySent = new TimeWindow(windowMs / 10);
     this.#recentlyAccepted = new TimeWindow(windowMs / 10);
     this.#judge = checkFunction('judge', options.judge ?? verdictOf);
-    this.#random = numberSource('random', options.random, systemRandom);
+    this.#random = options.random ?? systemRandom;
     this.#clock = checkClock(options.clock);
   }
 

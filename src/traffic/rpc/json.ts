@@ -4,7 +4,7 @@ import type { Codec } from '../../base/core/codec.ts';
 import { MalformedError } from '../../base/core/errors.ts';
 import { findJsonChange, typeOf, warnOfJsonChange } from '../../base/core/json-loss.ts';
 import { warnOnce, type WarningOwner } from '../../base/core/report.ts';
-import { createDecoder, decoder, encoder } from '../../base/core/utf8.ts';
+import { decoder, encoder } from '../../base/core/utf8.ts';
 
 /**
  * The JSON codec for calls. It refuses bytes, maps, sets and bigints. Other values that JSON lacks, such as `NaN`, are
@@ -14,7 +14,7 @@ export const json: Codec = {
   encode: (value) => encoder.encode(stringify(value, warnOfChange)),
   decode(bytes) {
     try {
-      return JSON.parse(createDecoder({ fatal: true }).decode(bytes)) as unknown;
+      return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)) as unknown;
     } catch (cause) {
       throw new MalformedError('the value is not JSON', { cause });
     }

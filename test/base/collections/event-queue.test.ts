@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { EventQueue } from '../../../src/entries/core.ts';
+import { EventQueue } from '../../../src/base/collections/event-queue.ts';
 
 /** The reference model: a list that is stably sorted after every insertion. */
 class NaiveQueue {

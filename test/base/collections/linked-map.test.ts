@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { LinkedMap } from '../../../src/entries/core.ts';
+import { LinkedMap } from '../../../src/base/collections/linked-map.ts';
 
 it('LinkedMap behaves like a Map in which `set` and `use` move the entry to the end', async () => {
   const key = fc.nat(9);

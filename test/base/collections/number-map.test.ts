@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { NumberMap } from '../../../src/entries/core.ts';
+import { NumberMap } from '../../../src/base/collections/number-map.ts';
 
 it('NumberMap matches a Map under random sets and deletes', async () => {
   const key = fc.oneof(

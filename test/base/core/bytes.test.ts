@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { allocateBytes, checkBytes, copyBytes, isBytes } from '../../../src/entries/core.ts';
-import { equalBytes } from '../../../src/base/core/bytes.ts';
+import { allocateBytes, copyBytes } from '../../../src/entries/core.ts';
+import { isBytes, checkBytes, equalBytes } from '../../../src/base/core/bytes.ts';
 
 it('allocateBytes returns zeroed, non-overlapping arrays of any length', () => {
   const lengths = [0, 1, 64, 65, 100, 1024, 1025, 5000, 1024, 1000, 100_000];

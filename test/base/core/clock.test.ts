@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ConnectionLimits, hedged, RequestScheduler, RetryBudget, retrying } from 'quorate/balancer/layers';
 import { LeastConnections } from 'quorate/balancer';
-import { checkClock, systemClock } from 'quorate/core';
+import { systemClock } from 'quorate/core';
 import { Heartbeats } from 'quorate/detector/heartbeats';
 import { HealthChecks, rollingRestart } from 'quorate/health';
 import { dnsEndpoints } from 'quorate/health/node';
@@ -12,6 +12,7 @@ import { RaftNode } from 'quorate/raft';
 import { RecordingTransport } from 'quorate/testing';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { MemoryNetwork } from 'quorate/transport/memory';
+import { checkClock } from '../../../src/base/core/system.ts';
 
 it('the `clock` option defaults to systemClock', () => {
   expect(checkClock(undefined)).toBe(systemClock);

@@ -1,7 +1,7 @@
 import { crc32 as zlib } from 'node:zlib';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { crc32, crc32Word } from '../../../src/entries/core.ts';
+import { crc32Word, crc32 } from '../../../src/base/core/crc32.ts';
 
 it('crc32 produces the standard check value for "123456789"', () => {
   expect(crc32(Buffer.from('123456789'))).toBe(0xcbf43926);

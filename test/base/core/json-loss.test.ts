@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { encodeJson } from '../../../src/base/core/json-loss.ts';
+import { warnOfJsonChange, encodeJson } from '../../../src/base/core/json-loss.ts';
 
 function warningsOf(values: readonly unknown[], isTyped: boolean): unknown[] {
   const log = vi.fn();
@@ -9,14 +9,21 @@ function warningsOf(values: readonly unknown[], isTyped: boolean): unknown[] {
 }
 
 it.each([
-  [new Set([1]), 1, 1],
-  [new Map([[1, 2]]), 1, 1],
-  [Infinity, 1, 1],
-  [new Error('no'), 1, 1],
-  [/a/, 1, 1],
-  [Promise.resolve(), 1, 1],
-  [new ArrayBuffer(1), 1, 1],
-  [Object.assign(Object.create(null), { max: Infinity }), 1, 1],
+  new Set([1]),
+  new Map([[1, 2]]),
+  Infinity,
+  new Error('no'),
+  /a/,
+  Promise.resolve(),
+  new ArrayBuffer(1),
+  Object.assign(Object.create(null), { max: Infinity }),
+])('a value that contains %o is refused for every reader, even after a harmless conversion', (part) => {
+  const refusal = { code: 'not-encodable', message: expect.stringContaining('(at [1].part') };
+  for (const isTyped of [true, false])
+    expect(() => warningsOf([[new Date(0), { part }]], isTyped)).toThrow(expect.objectContaining(refusal));
+});
+
+it.each([
   [() => {}, 1, 0],
   [Symbol('a'), 1, 0],
   [new URL('http://example.invalid'), 1, 0],
@@ -46,12 +53,10 @@ it('warns once for a label and kind of change, with the path of the first change
   ]);
 });
 
-it('warns of lost data even after, or beside, a harmless conversion', () => {
-  const at = new Date(0);
-  expect(warningsOf([{ at }, { at, tags: new Set([1]) }], true)).toEqual([
-    expect.stringContaining('a Date'),
-    expect.stringContaining('a Set, which is stored as {} (at tags)'),
-  ]);
+it('`warnOfJsonChange` names lost data even beside a harmless conversion', () => {
+  const log = vi.fn();
+  warnOfJsonChange({ at: new Date(0), tags: new Set([1]) }, { label: 'the result', owner: { log }, isTyped: true });
+  expect(log.mock.calls[0]![1]).toContain('a Set, which is stored as {} (at tags)');
 });
 
 it('does not follow a cycle that `toJSON` hides', () => {

@@ -1,44 +1,90 @@
 import { describe, expect, it, vi } from 'vitest';
-import {
-  checkOptionKeysLite,
-  checkOptionKeys,
-  checkOptionKeysStrict,
-  checkTlsKeys,
-  suggestName,
-  pickOptions,
-} from '../../../src/base/core/options.ts';
-import { checkOptionNames } from '../../../src/entries/core.ts';
+import { checkOptionKeys, checkTlsKeys, pickOptions } from '../../../src/base/core/options.ts';
+import { suggestName } from '../../../src/base/core/spelling.ts';
 import { catchWarnings } from '../../support/warnings.ts';
 
-const KEYS = `id ttlMs timeoutMs callTimeoutMs weight
-  secret tls token keys log`;
+const KEYS = `id ttlMs delayMs callTimeoutMs weight maxAttempts maxBodyBytes concurrency runAt channelName transport
+  directory username secret tls token keys password encryption log`;
 const check = (options: object): unknown => checkOptionKeys('open', options, KEYS as never);
-const checkProtected = (options: object): unknown => checkOptionKeysStrict('open', options, KEYS as never);
 
 it.each([
   ['weigth', 'weight'],
-  ['wieght', 'weight'],
   ['Weight', 'weight'],
   ['waigt', 'weight'],
-  ['timeout', 'timeoutMs'],
-  ['timeout_ms', 'timeoutMs'],
-  ['callTimeout', 'callTimeoutMs'],
-  ['ttl', 'ttlMs'],
+  ['timeout', 'callTimeoutMs'],
+  ['delay_ms', 'delayMs'],
   ['logger', 'log'],
   ['colour', undefined],
   ['constructor', undefined],
   ['x', undefined],
-])('the suggested option name for %s is %s', (name, meant) => {
+])('the suggested name for %s is %s', (name, meant) => {
   expect(suggestName(name, KEYS.split(/\s+/))).toBe(meant);
 });
 
 describe('checkOptionKeys', () => {
-  it('warns once about an unknown option, suggesting a name and omitting the value', () => {
+  it.each([
+    ['ID', 'a', 'id'],
+    ['wieght', 0, 'weight'],
+    ['concurency', 1, 'concurrency'],
+    ['conccurency', 1, 'concurrency'],
+    ['delay', 0, 'delayMs'],
+    ['delay', '5s', 'delayMs'],
+    ['delaySeconds', 5, 'delayMs'],
+    ['delay_ms', 5, 'delayMs'],
+    ['delayms', 5, 'delayMs'],
+    ['dealy', 5, 'delayMs'],
+    ['ttl', 5, 'ttlMs'],
+    ['maxBodyKb', 5, 'maxBodyBytes'],
+    ['run_at', 5, 'runAt'],
+    ['startAfter', 5, 'runAt'],
+    ['timeout', 5, 'callTimeoutMs'],
+    ['timeoutMs', 5, 'callTimeoutMs'],
+    ['attempts', 5, 'maxAttempts'],
+    ['dir', 'a', 'directory'],
+    ['user', 'a', 'username'],
+    ['pass', 'a', 'password'],
+    ['secrets', 'a', 'secret'],
+    ['sekrit', 'a', 'secret'],
+    ['SECRET', 'a', 'secret'],
+    ['sharedSecret', 'a', 'secret'],
+    ['ssl', true, 'tls'],
+    ['tlsOptions', {}, 'tls'],
+    ['authToken', 'a', 'token'],
+    ['key', 'a', 'keys'],
+    ['encrypted', true, 'encryption'],
+  ])('refuses %s with the value %j, and suggests %s', (key, value, meant) => {
+    const message = `${key} is not an option of open; did you mean ${meant}?`;
+    expect(() => check({ [key]: value })).toThrow(expect.objectContaining({ code: 'unknown-option', message }));
+  });
+
+  it('refuses a misspelled option even if a default has set the right one', () => {
+    expect(() => check({ delayMs: 0, delay: 5 })).toThrow('did you mean delayMs?');
+  });
+
+  it.each<object>([
+    { colour: 'red' },
+    { constructor: 1 },
+    { ip: '10.0.0.1' },
+    { name: 'shop' },
+    { port: 80 },
+    { height: undefined, logger: console },
+    { ssl: false },
+    { authToken: '' },
+    { tokenCount: 5 },
+    { secret: 'swordfish', secretName: 'fish' },
+    { callTimeoutMs: 5, timeout: 5 },
+  ])('only warns about the unknown key in %o', (options) => {
     const warnings = catchWarnings();
-    for (let i = 0; i < 2; i++) check({ id: 'a', wiegth: 'swordfish' });
-    expect(warnings).toEqual([
-      { code: 'unknown-option', message: 'wiegth is not an option of open; did you mean weight?' },
-    ]);
+    check(options);
+    expect(warnings).toMatchObject([{ code: 'unknown-option' }]);
+  });
+
+  it('warns once about an unknown option, and omits its value', () => {
+    const warnings = catchWarnings();
+    for (let i = 0; i < 2; i++) check({ id: 'a', flavour: 'swordfish' });
+    const message =
+      'flavour is not an option of open, and is ignored; remove it, or look up the options in the API docs';
+    expect(warnings).toEqual([{ code: 'unknown-option', message }]);
   });
 
   it('sends the warning to `log` if that option is set', () => {
@@ -47,41 +93,18 @@ describe('checkOptionKeys', () => {
     expect([warnings, log.mock.calls]).toEqual([[], [['warn', expect.stringMatching(/^colour /), expect.anything()]]]);
   });
 
+  it.each(['log', 'onError'])('refuses an invalid `%s`, but only where it is an option', (option) => {
+    const options = { [option]: 'info' };
+    expect(() => checkOptionKeys('open', options, 'log onError' as never)).toThrow(expect.objectContaining({ option }));
+    const warnings = catchWarnings();
+    checkOptionKeys('open', options, 'id' as never);
+    expect(warnings).toMatchObject([{ code: 'unknown-option' }]);
+  });
+
   it('ignores keys whose value is undefined', () => {
     const warnings = catchWarnings();
     check({ secrett: undefined });
     expect(warnings).toEqual([]);
-  });
-
-  it.each(['secrets', 'secrett', 'sercet', 'SECRET', 'sharedSecret', 'ssl', 'TLS', 'tlsOptions', 'authToken', 'key'])(
-    'warns about the misnamed security option %s, whereas `checkOptionKeysStrict` throws',
-    (key) => {
-      const warnings = catchWarnings();
-      check({ [key]: 'a' });
-      expect(warnings).toMatchObject([{ message: expect.stringContaining('It runs WITHOUT') }]);
-      expect(() => checkProtected({ [key]: 'a' })).toThrow(expect.objectContaining({ code: 'unknown-option' }));
-    },
-  );
-
-  it.each([{ ssl: false }, { ttlSeconds: 30 }, { authToken: '' }])(
-    'does not mistake %j for a misnamed security option',
-    (options) => {
-      const warnings = catchWarnings();
-      checkProtected(options);
-      expect(warnings).toMatchObject([{ message: expect.not.stringContaining('WITHOUT') }]);
-    },
-  );
-
-  it('warns instead of throwing for `secretName` when `secret` is also set', () => {
-    const warnings = catchWarnings();
-    checkProtected({ secret: 'swordfish', secretName: 'fish' });
-    expect(warnings).toHaveLength(1);
-  });
-
-  it('warns instead of throwing for `passwort` when no similar security option exists', () => {
-    const warnings = catchWarnings();
-    checkProtected({ passwort: 'a' });
-    expect(warnings).toHaveLength(1);
   });
 
   it('type-checks only if the key list matches the options type exactly', () => {
@@ -95,37 +118,18 @@ describe('checkOptionKeys', () => {
 });
 
 it('pickOptions omits keys that are not listed', () => {
-  expect(pickOptions({ id: 'a', directory: '.' }, KEYS)).toEqual({ id: 'a' });
+  expect(pickOptions({ id: 'a', folder: '.' }, KEYS)).toEqual({ id: 'a' });
 });
 
-it('checkOptionNames throws for any unknown option', () => {
-  expect(() => checkOptionNames('open', { id: 'a' }, { id: true })).not.toThrow();
-  expect(() => checkOptionNames('open', { colour: 1 }, { id: true })).toThrow('colour is not an option of open');
+it.each([
+  ['serverName', 'servername'],
+  ['caFile', 'ca'],
+  ['certPath', 'cert'],
+  ['rejectUnauthorised', 'rejectUnauthorized'],
+])('checkTlsKeys refuses %s, and suggests %s', (key, meant) => {
+  expect(() => checkTlsKeys({ [key]: 'a' })).toThrow(`did you mean ${meant}?`);
 });
 
-it('checkTlsKeys warns about misspelled options, and allows other Node.js TLS options', () => {
-  const log = vi.fn();
-  checkTlsKeys({ ca: '', crl: '', ciphers: '', maxVersion: '', privateKeyEngine: '' }, { log });
-  checkTlsKeys({ serverName: '', caFile: '', rejectUnauthorised: true }, { log });
-  expect(log.mock.calls.map(([, text]) => /mean (\w+)/.exec(text as string)?.[1])).toEqual([
-    'servername',
-    'ca',
-    'rejectUnauthorized',
-  ]);
-});
-
-it('checkOptionKeysStrict rejects `encrypted` and suggests `encryption`', () => {
-  expect(() => checkOptionKeysStrict('open', { encrypted: true }, 'encryption' as never)).toThrow(
-    'did you mean encryption?',
-  );
-});
-
-it('`checkOptionKeysLite` warns once per unknown key that has a value, and lists the valid options', () => {
-  const warnings = catchWarnings();
-  const options = { size: 1, sead: 'swordfish', colour: undefined, hsah: null };
-  for (let i = 0; i < 3; i++) checkOptionKeysLite('Small', options, 'size seed hash' as never);
-  expect(warnings).toEqual([
-    { code: 'unknown-option', message: 'sead is not an option of Small; it takes size, seed, hash' },
-    { code: 'unknown-option', message: 'hsah is not an option of Small; it takes size, seed, hash' },
-  ]);
+it('checkTlsKeys allows the other TLS options of Node.js', () => {
+  expect(() => checkTlsKeys({ ca: '', crl: '', ciphers: '', maxVersion: '', caFile: undefined })).not.toThrow();
 });

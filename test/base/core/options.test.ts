@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkList, checkNumber, checkOptions, checkRecord } from '../../../src/entries/core.ts';
+import { checkRecord, checkOptions, checkNumber, checkList } from '../../../src/base/core/options.ts';
 
 describe('checkNumber', () => {
   it('states the maximum when the value is too large', () => {

@@ -28,7 +28,7 @@ it('`findDifference` compares the entries of maps from another realm', () => {
 
 it('a health check fails when it returns an error from another realm', () => {
   const error = foreign('new Error("refused")');
-  expect(failureFromResult('check', error, () => {})).toBe(error);
+  expect(failureFromResult('check', error)).toBe(error);
 });
 
 it('the TypeError of a `fetch` from another realm is unwrapped', () => {

@@ -1,6 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { isShortage, reasonOf } from '../../../src/entries/core.ts';
+import { isResourceExhausted } from '../../../src/base/core/reason.ts';
+import { reasonOf } from '../../../src/entries/core.ts';
 
 const refused = (address: string): Error => new Error(`connect ECONNREFUSED ${address}`);
 
@@ -44,8 +45,8 @@ test.each([
   ['an error that is its own cause', cyclicError, false],
   ['a plain string', 'EMFILE', false],
   ['nothing', null, false],
-])('isShortage determines whether %s indicates local resource exhaustion', (_, error, expected) => {
-  expect(isShortage(error)).toBe(expected);
+])('isResourceExhausted determines whether %s indicates local resource exhaustion', (_, error, expected) => {
+  expect(isResourceExhausted(error)).toBe(expected);
 });
 
 test('reasonOf recognizes an error from another realm', () => {

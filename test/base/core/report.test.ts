@@ -4,7 +4,6 @@ import { reporter, warn, createWarnOnce, redirectWarnings, warnOnce } from '../.
 import { TimeoutError } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import { catchWarnings } from '../../support/warnings.ts';
-import { checkReporting } from '../../../src/io/driver/node-options.ts';
 
 const error = new Error('disk 1 is full');
 
@@ -74,25 +73,12 @@ describe('reporter', () => {
     expect(printed.mock.calls).toEqual([['QuorateWarning: it failed: disk 1 is full']]);
   });
 
-  it.each(['info', { level: 'info' }, false, null])('emits a process warning if `log` is %j', (log) => {
-    const warnings = catchWarnings();
-    reporter({ log } as never, 'it failed')(new Error('no room'));
-    expect(warnings.at(-1)!.message).toBe('it failed: no room');
+  it.each(['info', { level: 'info' }])('refuses the `log` %j', (log) => {
+    expect(() => reporter({ log } as never, 'it failed')).toThrow(expect.objectContaining({ option: 'log' }));
   });
 
-  it.each([null, false])('reports to the log if onError is %j', (onError) => {
-    const log = vi.fn();
-    reporter({ onError, log } as never, 'it failed')(error);
-    expect(log.mock.calls).toEqual([['error', 'it failed', { error }]]);
-  });
-
-  it.each(['ignore', true])('warns about the invalid `onError` %j, and reports to the log', (onError) => {
-    const log = vi.fn();
-    reporter({ onError, log } as never, 'it failed')(error);
-    expect(log.mock.calls).toEqual([
-      ['warn', 'the option onError is ignored; it must be a function', { code: 'invalid-option' }],
-      ['error', 'it failed', { error }],
-    ]);
+  it('refuses an `onError` that is not a function', () => {
+    expect(() => reporter({ onError: 'ignore' } as never, 'it failed')).toThrow('onError is "ignore"');
   });
 });
 
@@ -142,11 +128,6 @@ describe('toLog', () => {
     for (const level of ['trace', 'info', 'fatal'] as const) toLog(output)(level, 'it failed', { error });
     expect(output.error.mock.calls).toEqual([['it failed', { error }]]);
   });
-});
-
-it('checkReporting drops an `onError` that is not a function', () => {
-  catchWarnings();
-  expect(checkReporting({ onError: 'ignore' as never })).toEqual({});
 });
 
 it('nested `redirectWarnings` calls fall back to the outer owner', () => {

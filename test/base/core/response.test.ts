@@ -1,17 +1,31 @@
 import { expect, it } from 'vitest';
-import { isErrorResponse, isFailedResponse } from '../../../src/base/core/response.ts';
-
-const STATUSES = [200, 304, 400, 401, 403, 404, 405, 407, 408, 409, 410, 412, 422, 429, 500, 501, 503, 505];
+import { isErrorResponse, throwIfFailure } from '../../../src/base/core/response.ts';
 
 it.each([
-  ['gather', [401, 403, 407, 408, 429, 500, 503, 505]],
-  ['repair', [401, 403, 405, 407, 408, 429, 500, 501, 503, 505]],
-  ['policy', [408, 429, 500, 503]],
-  ['healthCheck', [500, 503, 505]],
-  ['transaction', STATUSES.slice(1)],
-  ['handler', []],
-] as const)('the component %s counts the statuses %j as failures', (component, failures) => {
-  expect(STATUSES.filter((status) => isFailedResponse(new Response(null, { status }), component))).toEqual(failures);
+  [302, 'unknown'],
+  [400, 'failed'],
+  [404, 'failed'],
+  [499, 'failed'],
+  [500, 'unknown'],
+])('a returned response with status %i is a failure with the outcome `%s`', (status, outcome) => {
+  const cause = new Response(null, { status });
+  expect(() => throwIfFailure('write', cause)).toThrow(
+    expect.objectContaining({
+      code: 'not-received',
+      message: `write was answered with HTTP status ${status}`,
+      outcome,
+      cause,
+    }),
+  );
+});
+
+it('a returned error is thrown as it is', () => {
+  const error = new RangeError('full');
+  expect(() => throwIfFailure('write', error)).toThrow(error);
+});
+
+it.each([new Response(), { ok: false, status: 500 }, null, false])('the result %o is not a failure', (result) => {
+  expect(() => throwIfFailure('write', result)).not.toThrow();
 });
 
 it('a value is an error response only if `ok` is false and its headers have `get`', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { checkSchema, describeIssues, InvalidOptionError, type StandardSchema } from '../../../src/entries/core.ts';
+import { describeIssues, checkSchema } from '../../../src/base/core/standard-schema.ts';
+import { InvalidOptionError, type StandardSchema } from '../../../src/entries/core.ts';
 
 const text: StandardSchema<string> = {
   '~standard': {

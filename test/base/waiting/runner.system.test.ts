@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 it('`Runner` reports stuck handlers every minute, and calls `onStuck` for at most 1,000 at a time', async () => {
   const clock = new VirtualClock();
   const counts = { reports: 0, replaced: 0 };
-  const runner = new Runner({ name: 'it', warnOnce() {}, clock, timeoutMs: 100, report: () => void counts.reports++ });
+  const runner = new Runner({ name: 'it', clock, timeoutMs: 100, report: () => void counts.reports++ });
   const terms = { what: 'it', stuckWaitMs: Infinity, onStuck: () => void counts.replaced++ };
   const hang = async (length: number, ms: number) => {
     const { promise, resolve } = Promise.withResolvers<void>();

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { systemClock } from '../../../src/base/core/system.ts';
 import { Attempt, checkMaxStuck, Runner } from '../../../src/base/waiting/runner.ts';
 import { FinalError, RetryLaterError, decideRetry } from '../../../src/base/waiting/retry-decision.ts';
 
@@ -9,11 +10,19 @@ it('Runner starts handlers in order, and yields to the event loop every 10 ms', 
   let now = 0;
   const soon = (call: () => void) => void setImmediate(() => (events.push('turn'), call()));
   const clock = { now: () => now, wall: () => now, after: () => () => {}, soon };
-  const runner = new Runner({ name: 'it', warnOnce() {}, clock, timeoutMs: Infinity, report: vi.fn() });
+  const runner = new Runner({ name: 'it', clock, timeoutMs: Infinity, report: vi.fn() });
   await Promise.all(
     [1, 2, 3, 4, 5].map((id) => runner.run({ what: 'it', stuckWaitMs: 0 }, () => (events.push(id), (now += 5)))),
   );
   expect(events).toEqual([1, 2, 'turn', 3, 4, 'turn', 5]);
+});
+
+it.each([
+  [new Error('declined'), 'declined'],
+  [new Response(null, { status: 404 }), 'the handler was answered with HTTP status 404'],
+])('an attempt fails if its handler returns %o', async (result, message) => {
+  const runner = new Runner({ name: 'the handler', clock: systemClock, timeoutMs: Infinity, report: vi.fn() });
+  await expect(runner.run({ what: 'it', stuckWaitMs: 0 }, () => result)).rejects.toThrow(message);
 });
 
 it('`maxStuckMs` defaults to ten times the handler timeout, with a minimum of ten minutes', () => {

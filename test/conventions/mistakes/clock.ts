@@ -6,7 +6,7 @@ export default {
     [
       'is async',
       () => new HybridClock({ storeBound: untyped(() => Promise.resolve()) }).now(),
-      { warns: 'storeBound' },
+      { refused: 'storeBound' },
     ],
   ],
 } satisfies Mistakes;

@@ -1,7 +1,5 @@
 import { allOf, HealthChecks, heartbeatHealth, OutlierDetector, rollingRestart } from 'quorate/health';
 import { dnsEndpoints, httpCheck } from 'quorate/health/node';
-import { warnOnce } from '../../../src/base/core/report.ts';
-import { createResultInterpreter } from '../../../src/traffic/health/check-results.ts';
 import { createTargetResolver } from '../../../src/traffic/health/node/checks.ts';
 import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
 
@@ -15,12 +13,6 @@ async function passes(answer: unknown, options: object = {}): Promise<boolean> {
   });
   await checks.close();
   return checks.isHealthy('a');
-}
-
-function failsAfter(earlier: unknown): boolean {
-  const read = createResultInterpreter(warnOnce);
-  read(earlier);
-  return read(false) !== null;
 }
 
 function restart(actions: object, nodes = ['a', 'b', 'c']): Promise<void> {
@@ -41,33 +33,24 @@ const failures = Object.entries({
   'statusCode 503': { statusCode: 503 },
   'ok: false': { ok: false },
   'healthy: false': { healthy: false },
-});
-const ambiguousResults = Object.entries({
-  'false on every check': false,
+  false: false,
+  'status 302': new Response(null, { status: 302 }),
+  'status 404': new Response(null, { status: 404 }),
   'status 501': new Response(null, { status: 501 }),
-  null: null,
-  0: 0,
-  503: 503,
-  down: 'down',
-  'status 499': new Response(null, { status: 499 }),
-  'another check': httpCheck(),
+  'statusCode 429': { statusCode: 429 },
 });
-const passingResults = [
-  ...Object.entries({ undefined, true: true, PONG: 'PONG', 'status 200': new Response() }),
-  ...ambiguousResults,
-];
+const passingResults = Object.entries({
+  undefined,
+  null: null,
+  true: true,
+  PONG: 'PONG',
+  'status 200': new Response(),
+});
 
 export default {
   HealthChecks: [
     ...failures.map(([what, answer]): Mistake => [`${what} fails`, () => passes(answer), { gives: false }]),
     ...passingResults.map(([what, answer]): Mistake => [`${what} passes`, () => passes(answer), { gives: true }]),
-    ...ambiguousResults.map(([what, answer]): Mistake => [
-      `${what} is ambiguous`,
-      () => passes(answer),
-      { warns: 'check returned' },
-    ]),
-    ['false after true', () => failsAfter(true), { gives: true }],
-    ['false after undefined', () => failsAfter(undefined), { gives: true }],
     ['no server', () => new HealthChecks({ check() {} }).add(untyped(undefined)), { refused: 'node' }],
   ],
   rollingRestart: [
@@ -76,10 +59,15 @@ export default {
       () => restart({ isHealthy: () => answer }),
       { refused: 'b is not healthy' },
     ]),
-    ['isHealthy returns false', () => restart({ isHealthy: () => false }), { refused: 'b is not healthy' }],
     ['isHealthy returns nothing', () => restart({ isHealthy() {} }), { refused: 'b is not healthy' }],
-    ['isHealthy returns a string', () => restart({ isHealthy: () => 'down' }), { warns: 'isHealthy returned' }],
-    ['inFlight returns a string', () => restart({ inFlight: () => '0\n' }), { gives: undefined }],
+    ...['drain', 'stop', 'start', 'admit'].flatMap((action): Mistake[] => [
+      [`${action} returns an error`, () => restart({ [action]: () => new Error('denied') }), { refused: 'denied' }],
+      [
+        `${action} returns status 403`,
+        () => restart({ [action]: () => new Response(null, { status: 403 }) }),
+        { refused: 'HTTP status 403' },
+      ],
+    ]),
     ['a promise as admit', () => restart({ admit: Promise.resolve() }), { refused: 'actions.admit is a value' }],
     ['no servers', () => restart({}, []), { gives: undefined }],
   ],
@@ -104,12 +92,11 @@ export default {
     ['no heartbeats', () => heartbeatHealth(untyped(undefined)), { refused: 'heartbeats' }],
   ],
   'httpCheck and tcpCheck': [
-    ['a string as an address', () => createTargetResolver(untyped(() => 'a:81'))('b:80').port, { gives: 81 }],
+    ['a string as an address', () => createTargetResolver(untyped(() => 'a:81'))('b:80'), { refused: 'address' }],
     ['an async address', () => createTargetResolver(untyped(async () => ({})))('b:80'), { refused: 'address' }],
     ['no statuses', () => httpCheck({ expectedStatus: [] }), { refused: 'expectedStatus' }],
   ],
   dnsEndpoints: [
     ['a string as a port', () => dnsEndpoints({ name: 'a.test', port: untyped('80') }), { refused: 'port' }],
-    ['a number as random', () => dnsEndpoints({ name: 'a.test', port: 80, random: untyped(1) }), { refused: 'random' }],
   ],
 } satisfies Mistakes;

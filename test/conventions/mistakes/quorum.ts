@@ -40,7 +40,9 @@ function requestMistakes(
     ['status 429', () => counts(ask(http(429), system)), { gives: [0, 3, 0] }],
     ['status 401', () => counts(ask(http(401), system)), { gives: [0, 3, 0] }],
     ['status 403', () => counts(ask(http(403), system)), { gives: [0, 3, 0] }],
-    ['status 404', () => counts(ask(http(404), system)), { gives: [3, 0, 0] }],
+    ['status 404', () => counts(ask(http(404), system)), { gives: [0, 3, 0] }],
+    ['status 413', () => counts(ask(http(413), system)), { gives: [0, 3, 0] }],
+    ['status 302', () => counts(ask(http(302), system)), { gives: [0, 0, 3] }],
     ['status 500', () => counts(ask(http(500), system)), { gives: [0, 0, 3] }],
     [
       'status 500 allowed by accepts()',
@@ -49,12 +51,8 @@ function requestMistakes(
     ],
     [
       'a request that returns its error',
-      () =>
-        ask(
-          untyped(() => Promise.resolve(new Error('down'))),
-          system,
-        ),
-      { warns: 'throw it' },
+      () => counts(ask(async () => new Error('down'), system)),
+      { gives: [0, 0, 3] },
     ],
     ['a promise as the request', () => ask(promise, system), { refused: 'request is' }],
     ['no members', () => ask(stored, majority([])), { refused: 'without members' }],
@@ -75,8 +73,7 @@ function valueMistakes(highest: typeof reached, missing: number): Mistake[] {
       [`${String(none)} for two members`, () => of(none, 9, none), { gives: missing }],
       [`${String(none)} for one member`, () => of(7, none, 9), { gives: 7 }],
     ]),
-    ['digits', () => of('9', '10', '100'), { gives: 10 }],
-    ['bigints', () => of(9n, 10n, 100n), { gives: 10n }],
+    ['digits', () => of('9', '10', '100'), { refused: 'value of a' }],
     ['a promise', () => of(1, 2, promise), { refused: 'value of c' }],
     ['a list as the system', () => highest(untyped(members), [1, 2, 3]), { refused: 'system is' }],
   ];
@@ -111,6 +108,8 @@ export default {
   ),
   readRepair: [
     ['a write with status 500', () => repair({ write: http(500) }), { refused: 'write was answered' }],
+    ['a write with status 422', () => repair({ write: http(422) }), { refused: 'write was answered' }],
+    ['a write that returns its error', () => repair({ write: async () => new Error('full') }), { refused: 'full' }],
     ['no read', () => repair({ read: nothing }), { refused: 'read is' }],
     ['an async compare', () => repair({ compare: () => promise }), { refused: 'compare' }],
     ['a compare that returns NaN', () => repair({ compare: () => NaN }), { refused: 'compare' }],
@@ -118,6 +117,8 @@ export default {
   ],
   Hints: [
     ['a delivery with status 500', () => hintsLeft(http(500)), { gives: 3 }],
+    ['a delivery with status 404', () => hintsLeft(http(404)), { gives: 3 }],
+    ['a delivery that returns its error', () => hintsLeft(async () => new Error('down')), { gives: 3 }],
     ['a delivery with status 401', () => hintsLeft(http(401)), { gives: 3 }],
   ],
   committedIndex: valueMistakes(committedIndex, 0),
@@ -137,7 +138,7 @@ export default {
   majoritySize: [
     ['a list', () => quorum.majoritySize(untyped(members)), { refused: 'size is' }],
     ['undefined', () => quorum.majoritySize(nothing), { refused: 'size is' }],
-    ['digits', () => quorum.majoritySize(untyped('5')), { gives: 3 }],
+    ['digits', () => quorum.majoritySize(untyped('5')), { refused: 'size is' }],
   ],
   systems: [
     ['majority of a string', () => majority(untyped('abc')), { refused: 'members' }],

@@ -38,7 +38,7 @@ export default {
     ['balancer: with sticky', () => make({ balancer: new RoundRobin(), sticky: true }), { refused: 'sticky' }],
     invalidOption('proxyProtocol', 'no version', true),
     invalidOption('proxyProtocol', 'a string', '2'),
-    ['onError: a string', () => make({ onError: 'log' }), { warns: 'onError' }],
+    ['onError: a string', () => make({ onError: 'log' }), { refused: 'onError' }],
     invalidOption('idleTimeoutMs', '0 for never', 0),
     ...NUMERIC_OPTIONS.split(' ').flatMap((option) => [
       invalidOption(option, 'a text', '10'),

@@ -4,16 +4,10 @@ import type { Tables } from '../table.ts';
 
 export default {
   'quorate/core': {
-    plain: `BaseMachine ClosedError DURATIONS_MS EventQueue FEATURES Histogram Interruptible InvalidOptionError
-      LinkedMap MAX_COUNT_BYTES MAX_NODE_ID_LENGTH MalformedError NOTHING NumberMap OverloadedError QuorateError
-      TimeoutError addEffect allocateBytes checkBoolean checkBytes checkClock checkFunction checkKey
-      checkList checkNodeId checkNumber checkOptionNames checkOptions checkRecord checkSchema checkSignal
-      compactBytes copyBytes crc32 crc32Word describeIssues describeValue doubling formatAddress holdProcess
-      inMicrotask isBytes isCount isIdentity isNodeId isPlain isQuorateError isShortage isTemporary
-      joinBytes nextRandom nextUint32 onAbort onDeadline parseAddress pause 
-      readCount readText reasonOf seedRandom seededRandom streamOf systemClock systemNow systemRandom
-      systemSeed tell trySend withAnySignal writeCount
-      httpStatusOf isFinal meaningOf wasNotSent`,
+    plain: `BaseMachine ClosedError Histogram InvalidOptionError MAX_NODE_ID_LENGTH MalformedError NOTHING
+      OverloadedError QuorateError TimeoutError allocateBytes checkNodeId copyBytes doubling formatAddress
+      isNodeId isQuorateError isTemporary nextRandom parseAddress pause readText reasonOf seedRandom
+      seededRandom systemClock systemSeed trySend httpStatusOf isFinal meaningOf wasNotSent`,
     rows: {
       drained: {
         make: (extra, { keep }) => drained(keep(createTransport({ id: 'a', send() {} })).channel('c'), 'b', extra),

@@ -11,7 +11,7 @@ const dns = (more: object) => dnsEndpoints({ name: 'a.example', port: 80, resolv
 
 export default {
   'quorate/health': {
-    plain: `RollingRestartError allOf countResult heartbeatHealth`,
+    plain: `RollingRestartError allOf heartbeatHealth`,
     rows: {
       HealthChecks: {
         make: (more) => new HealthChecks({ check() {}, ...more }),

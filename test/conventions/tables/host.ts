@@ -29,10 +29,7 @@ const refuse = (): Promise<never> => Promise.reject(new Error('no log'));
 
 export default {
   'quorate/host': {
-    plain: `MAX_ADDRESS_LENGTH MAX_MEMBERS NotLeaderError NotReadyError RequestError appendRecords changingError
-      checkChange checkGroup checkMembers checkpointChunks checkpointUnderWay chunksOf encodeHeader headerOf
-      idsOf inOrder invalidChangeError isReachable journalLostError lostChangeError maxPayloadBytes newIdentity
-      openSnapshot parseMembers sameMembers setAddresses targetOf tellFailure withStrangers`,
+    plain: `MAX_ADDRESS_LENGTH MAX_MEMBERS NotLeaderError NotReadyError RequestError`,
     rows: {
       openRequests: {
         make: (more) => openRequests(new MemoryNetwork().transport('a').channel('c'), more),
@@ -50,18 +47,10 @@ export default {
           },
         },
       },
-      AppliedLog: { make: PART, waits: { propose: PART, reached: PART } },
-      PendingReads: { make: PART, waits: { read: PART, reached: PART } },
-      PendingRequests: { make: PART, waits: { change: PART, ask: PART } },
       Proposals: { make: PART, waits: { propose: PART } },
-      openCall: { waits: { call: PART } },
-      resolveLogNodeOptions: { make: PART, fails: PART },
       ChannelDriver: { make: PART },
       checkpoint: { make: PART },
       Driver: { make: PART },
-      MemberAddresses: { make: PART },
-      OpenCalls: { make: PART },
-      SnapshotTaking: { make: PART },
     },
   },
   'quorate/host/sessions': {

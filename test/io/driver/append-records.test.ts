@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { JournalRecord } from '../../../src/entries/core.ts';
-import { appendRecords } from '../../../src/entries/host.ts';
+import { appendRecords } from '../../../src/io/driver/append-records.ts';
 import { WatchedJournal } from '../../replication/log/log-cluster.ts';
 
 /** Creates records of the given sizes, in KiB. */

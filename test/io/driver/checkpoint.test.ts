@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { chunksOf } from '../../../src/entries/host.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { decodeBlocks } from '../../../src/io/driver/blocks.ts';
+import { chunksOf } from '../../../src/io/driver/checkpoint.ts';
 import { recordChunks } from '../../../src/io/driver/record-checkpoints.ts';
 import { replayGroup } from '../../../src/io/driver/replay-group.ts';
 

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { checkGroup } from '../../../src/entries/host.ts';
-import { resolveSizeOption, maxPayloadBytes } from '../../../src/io/driver/group.ts';
+import { checkGroup, resolveSizeOption, maxPayloadBytes } from '../../../src/io/driver/group.ts';
 
 it('`checkGroup` rejects a group name longer than 64 characters', () => {
   expect(checkGroup('g'.repeat(64))).toHaveLength(64);

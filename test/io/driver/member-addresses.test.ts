@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId, PeerStatus, Transport } from '../../../src/entries/core.ts';
-import { MemberAddresses, setAddresses } from '../../../src/entries/host.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { setAddresses, MemberAddresses } from '../../../src/io/driver/member-addresses.ts';
 import { Notebook } from '../../replication/log/log-cluster.ts';
 
 /** Creates a transport for node `a` that stores addresses in lower case. Unless `silent`, `status()` lists them. */

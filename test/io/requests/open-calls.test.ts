@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { TimeoutError } from '../../../src/entries/core.ts';
-import { openCall, OpenCalls, type OpenCall } from '../../../src/entries/host.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
+import { type OpenCall, OpenCalls, openCall } from '../../../src/io/requests/open-calls.ts';
 import { BusyLoopClock } from '../../base/core/busy-loop-clock.ts';
 import { CountingClock } from '../driver/counting-clock.ts';
 

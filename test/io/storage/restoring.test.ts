@@ -121,7 +121,7 @@ describe('an encrypted journal', () => {
   it.each([
     [{ keys: [] }, 'invalid-option'],
     [{ keys, acceptPlain: 'false' }, 'invalid-option'],
-    [{ key: keys[0] }, 'invalid-option'],
+    [{ key: keys[0] }, 'unknown-option'],
   ])('rejects invalid options in useKeys(), and keeps its current keys: %#', async (options, code) => {
     catchWarnings();
     const journal = new EncryptedJournal(new MemoryJournal(), { keys });
@@ -132,10 +132,10 @@ describe('an encrypted journal', () => {
 
   it('warns about unknown options passed to its methods', async () => {
     const [warnings, journal] = [catchWarnings(), new EncryptedJournal(new MemoryJournal(), { keys })];
-    await journal.read('g', 1, 1, { maxByte: 1 } as object);
+    await journal.read('g', 1, 1, { colour: 1 } as object);
     await journal.checkpoint('g', source(), { ...keepAll, ...{ keepTo: 1 } });
-    await replayed({ replay: () => journal.replay({ groups: ['g'] } as object) });
-    expect(warnings.map(({ message }) => message.split(' ')[0])).toEqual(['maxByte', 'keepTo', 'groups']);
+    await replayed({ replay: () => journal.replay({ flavour: 1 } as object) });
+    expect(warnings.map(({ message }) => message.split(' ')[0])).toEqual(['colour', 'keepTo', 'flavour']);
   });
 
   it('accepts a key file in UTF-16, as PowerShell writes it', async () => {

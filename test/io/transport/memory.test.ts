@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { FEATURES } from '../../../src/base/core/features.ts';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
-import { FEATURES, type Transport } from '../../../src/entries/core.ts';
+import { type Transport } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import type { ChannelRecorder } from '../../../src/tools/testing/conformance/channel-recorder.ts';

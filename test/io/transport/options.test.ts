@@ -19,36 +19,23 @@ const options = { id: 'a', cluster: 'test', listen };
 const secret = 'a secret of twenty-seven bytes';
 const all = [openTcpTransport, openWebSocketTransport, openUdpTransport, openGossipTransport];
 
-it.each(all)('%o warns about a misspelled `secret` option', async (open) => {
-  for (const name of ['secrets', 'Secret', 'secert', 'sharedSecret']) {
-    const warnings = catchWarnings();
-    await (await open({ ...options, [name]: secret })).close();
-    expect(warnings).toMatchObject([{ message: expect.stringContaining('WITHOUT secret') }]);
-  }
+it.each(all)('%o refuses a misspelled `secret` option', async (open) => {
+  for (const name of ['secrets', 'Secret', 'secert', 'sharedSecret'])
+    await expect(open({ ...options, [name]: secret })).rejects.toThrow('did you mean secret?');
 });
 
-it.each([openTcpTransport, openWebSocketTransport])('%o warns about a misspelled `tls` option', async (open) => {
-  for (const name of ['ssl', 'TLS', 'tlsOptions']) {
-    const warnings = catchWarnings();
-    await (await open({ ...options, [name]: {} })).close();
-    expect(warnings).toMatchObject([{ message: expect.stringContaining('WITHOUT tls') }]);
-  }
+it.each([openTcpTransport, openWebSocketTransport])('%o refuses a misspelled `tls` option', async (open) => {
+  for (const name of ['ssl', 'TLS', 'tlsOptions'])
+    await expect(open({ ...options, [name]: {} })).rejects.toThrow('did you mean tls?');
 });
 
-it('a transport warns about unknown keys in its `listen`, `tls` and channel options', async () => {
-  const warnings = catchWarnings();
-  for (const [i, open] of all.entries()) {
-    await (await open({ ...options, listen: { ...listen, [`backlog${i}`]: 1 } })).close();
-  }
+it('a transport refuses misspelled keys in its `listen`, `tls` and channel options', async () => {
+  for (const open of all)
+    await expect(open({ ...options, listen: { ...listen, ...{ hots: 'a' } } })).rejects.toThrow('did you mean host?');
   const tls = { ca: [], clientCertificate: false };
-  await expect(openTcpTransport({ ...options, tls })).rejects.toMatchObject({ option: 'tls.ca' });
-  new MemoryNetwork().transport('a', { feature: [] } as object).channel('c', { streams: true } as object);
-  expect(warnings.map(({ message }) => message.replace(/is not an option of|; remove.*/g, ''))).toEqual([
-    ...all.map((_, i) => `backlog${i}  listen`),
-    'clientCertificate  tls; did you mean clientCertificates?',
-    'feature  transport; did you mean features?',
-    'streams  channel; did you mean stream?',
-  ]);
+  await expect(openTcpTransport({ ...options, tls })).rejects.toThrow('did you mean clientCertificates?');
+  expect(() => new MemoryNetwork().transport('a', { feature: [] } as object)).toThrow('did you mean features?');
+  expect(() => new MemoryNetwork().transport('a').channel('c', { streams: true } as object)).toThrow('mean stream?');
 });
 
 it.each(['', 'ä', 'a\nb', 'x'.repeat(256)])(

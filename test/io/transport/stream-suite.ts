@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
+import { FEATURES } from '../../../src/base/core/features.ts';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
-import { FEATURES, type QuorateError } from '../../../src/entries/core.ts';
+import { type QuorateError } from '../../../src/entries/core.ts';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';
 import { spinUntil } from '../../support/until.ts';
 import {

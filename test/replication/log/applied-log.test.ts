@@ -1,6 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { AppliedLog, type StateMachine } from '../../../src/entries/host.ts';
+import { type StateMachine } from '../../../src/entries/host.ts';
+import { AppliedLog } from '../../../src/replication/log/applied-log.ts';
 
 interface Command {
   readonly type: 'command';

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { Journal, NodeId } from '../../../src/entries/core.ts';
-import { newIdentity, type LogNodeOptions, type ReplicatedLog } from '../../../src/entries/host.ts';
+import { type LogNodeOptions, type ReplicatedLog } from '../../../src/entries/host.ts';
 import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
-import { requireJournalOwner } from '../../../src/io/driver/group.ts';
+import { newIdentity, requireJournalOwner } from '../../../src/io/driver/group.ts';
 import { catchWarnings } from '../../support/warnings.ts';
 import { line, Notebook, startLogCluster } from './log-cluster.ts';
 

@@ -1,8 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { parseAddress, type Transport } from '../../../src/entries/core.ts';
-import { checkChange, checkMembers, setAddresses, withStrangers } from '../../../src/entries/host.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { nextMembers, parseMembership, targetOf } from '../../../src/replication/log/membership.ts';
+import { setAddresses } from '../../../src/io/driver/member-addresses.ts';
+import { checkMembers } from '../../../src/io/driver/members.ts';
+import {
+  withNewLearners,
+  checkChange,
+  nextMembers,
+  parseMembership,
+  targetOf,
+} from '../../../src/replication/log/membership.ts';
 
 /** Returns a transport for node `a` that requires `host:port` addresses, as TCP does. */
 function transport(): { transport: Transport; addresses: Record<string, string | null> } {
@@ -57,7 +64,7 @@ describe('the first step of a membership change', () => {
     ['is skipped when a voter is only demoted to learner', ['a:x b:x'], ['a:x', 'b:y'], null],
   ] as const)('%s', (_, from, to, step) => {
     const [current, target] = [from, to].map(([voters, learners]) => membership(voters, learners));
-    expect(withStrangers(current!, target!)).toEqual(step === null ? null : membership(step[0], step[1]));
+    expect(withNewLearners(current!, target!)).toEqual(step === null ? null : membership(step[0], step[1]));
   });
 });
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { checkBytes, QuorateError } from '../../../src/entries/core.ts';
+import { checkBytes } from '../../../src/base/core/bytes.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
 import { openRequests, type ReplicatedLog } from '../../../src/entries/host.ts';
 import { inBatches, LeaderRoute, serveClients } from '../../../src/entries/host/sessions.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { joinBytes } from '../../../src/entries/core.ts';
+import { joinBytes } from '../../../src/base/core/bytes.ts';
 import { SnapshotReader } from '../../../src/replication/sessions/snapshot-reader.ts';
 import { encodeTable, readTable } from '../../../src/replication/sessions/table-codec.ts';
 import { newSession, SessionTable } from '../../../src/replication/sessions/table.ts';

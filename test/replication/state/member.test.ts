@@ -151,11 +151,8 @@ describe('openMember', () => {
     expect(await isFree(ports[0]!)).toBe(true);
   });
 
-  it('logs a warning for an unknown option, suggesting the closest name', async () => {
-    const log = vi.fn();
-    await using _ = await openMember({ ...options(), log, ...{ timeout: 5 } });
-    const message = 'timeout is not an option of openMember; did you mean callTimeoutMs?';
-    expect(log.mock.calls).toEqual([['warn', message, { code: 'unknown-option' }]]);
+  it('refuses an option that resembles a known one, and suggests the closest name', async () => {
+    await expect(openMember({ ...options(), ...{ timeout: 5 } })).rejects.toThrow('did you mean callTimeoutMs?');
   });
 
   it('answers requests as soon as its port is open', async () => {

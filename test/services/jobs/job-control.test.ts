@@ -363,8 +363,6 @@ describe('job times and delays', () => {
     { startAfter: '2028-01-01T00:00Z' },
     { run_at: new Date(NOW + 1) },
   ])('`add` rejects the options %j', async (options) => {
-    const warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    onTestFinished(() => warning.mockRestore());
     await expect(open().queue.add(0, options as never)).rejects.toThrow(Object.keys(options)[0]);
   });
 });
@@ -407,14 +405,6 @@ it("opening a queue with options that differ from its worker's options logs one 
     expect.stringContaining('timeoutMs 7 instead of 8'),
   ]);
 });
-
-it.each([0, undefined, null, -5, '0', NOW, new Date(5), '2020-01-01T00:00Z'])(
-  '`add` tolerates the unsupported option `startAfter: %j`, which implies no delay',
-  async (startAfter) => {
-    using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    expect(await open().queue.add(0, { startAfter } as never)).toMatchObject({ isNew: true });
-  },
-);
 
 it.each([
   ['another job of its queue', 'q', 'b'],

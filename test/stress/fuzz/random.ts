@@ -1,4 +1,5 @@
-import { nextUint32, seedRandom, type RandomState } from '../../../src/entries/core.ts';
+import { nextUint32 } from '../../../src/base/core/random.ts';
+import { seedRandom, type RandomState } from '../../../src/entries/core.ts';
 
 /** A seeded random generator for fuzzing, so that an input depends only on the seed and its index. */
 export class Random {

@@ -237,13 +237,13 @@ describe('an agent without running processes', () => {
     await expect(agent.ready()).rejects.toMatchObject({ code: 'closed' });
   });
 
-  it('warns of unknown keys in nested options', async () => {
-    const warnings = catchWarnings();
-    const programs = { web: { ...missing, stopMS: 1 } };
-    const nested = { waits: { frstMs: 1 }, rollout: { canaryMS: 1 }, giveUp: { restarts: 1, withinMs: 1, within: 1 } };
-    await agents.open({ programs, ...(nested as object), onError: () => {} });
-    const meant = warnings.map(({ message }) => /mean (\w+)/.exec(message)?.[1]);
-    expect(meant.sort()).toEqual(['canaryMs', 'firstMs', 'stopMs', 'withinMs']);
+  it.each([
+    [{ programs: { web: { ...missing, stopMS: 1 } } }, 'stopMs'],
+    [{ waits: { frstMs: 1 } }, 'firstMs'],
+    [{ rollout: { canaryMS: 1 } }, 'canaryMs'],
+    [{ giveUp: { restarts: 1, withinMs: 1, within: 1 } }, 'withinMs'],
+  ])('refuses the misspelled key in %j', async (nested, meant) => {
+    await expect(agents.open({ programs: { web: missing }, ...(nested as object) })).rejects.toThrow(`mean ${meant}?`);
   });
 });
 

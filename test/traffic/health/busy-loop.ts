@@ -1,4 +1,5 @@
-import { EventQueue, type Cancel, type Clock } from '../../../src/entries/core.ts';
+import { EventQueue } from '../../../src/base/collections/event-queue.ts';
+import { type Cancel, type Clock } from '../../../src/entries/core.ts';
 
 /** Simulates a blocked event loop: time passes, overdue timers fire, and only then is pending I/O handled. */
 export class BusyLoop implements Clock {

@@ -67,23 +67,23 @@ describe('`HealthChecks` with 500 hung servers', () => {
     return { down: checks.status().filter(({ healthy }) => !healthy).length, mostOpen };
   }
 
-  it('marks them all down as quickly as one if `maxConcurrent` covers them', async () => {
-    expect((await run({ maxConcurrent: 500 })).down).toBe(500);
+  it('marks them all down as quickly as one by default', async () => {
+    expect((await run({})).down).toBe(500);
   });
 
-  it('runs at most 100 checks at a time by default', async () => {
-    expect((await run({})).mostOpen).toBeLessThanOrEqual(101); // one is being aborted
+  it('runs at most `maxConcurrent` checks at a time', async () => {
+    expect((await run({ maxConcurrent: 100 })).mostOpen).toBeLessThanOrEqual(101); // one is being aborted
   });
 });
 
 describe('`rollingRestart`', () => {
-  it('stops an idle server 5 s after `drain` by default', async () => {
+  it('stops an idle server 7 s after `drain` by default', async () => {
     const clock = new VirtualClock();
     const times: number[] = [];
     const record = () => times.push(clock.now());
     const actions = { drain: record, inFlight: () => 0, stop: record, start() {}, isHealthy: () => true };
     await Promise.all([rollingRestart(['a'], actions, { clock }), clock.run(200_000)]);
-    expect(times[1]! - times[0]!).toBe(5000);
+    expect(times[1]! - times[0]!).toBe(7000);
   });
 
   it('with a `noticeMs` of 7 s, stops a server only after default checks have marked it down', async () => {

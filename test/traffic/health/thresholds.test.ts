@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { countResult, type ThresholdState } from 'quorate/health';
+import { countResult, type ThresholdState } from '../../../src/traffic/health/health-checks.ts';
 
 /** Maps check results (`+` pass, `-` fail) to the node's state after each result (`U` up, `D` down). */
 function transitions(results: string, rise: number, fall: number, healthy = true): string {

@@ -912,10 +912,8 @@ describe('the proxy', () => {
     expect((await proxy.ask()).status).toBe(503);
   });
 
-  it("warns when the sticky cookie's `secret` option is misspelt", async () => {
+  it('refuses a misspelt `secret` option of the sticky cookie', async () => {
     const sticky = { cookie: 'SRV', secrets: 'x'.repeat(16) };
-    const warnings = catchWarnings();
-    await ProxyFixture.start([], { sticky });
-    expect(warnings).toMatchObject([{ message: expect.stringContaining('WITHOUT secret') }]);
+    await expect(ProxyFixture.start([], { sticky })).rejects.toThrow('did you mean secret?');
   });
 });

@@ -183,14 +183,9 @@ function sampleVisibility({ members, read, write, delays, random }: StalenessOpt
   return Math.min(...fastest.map(({ earliestStart }) => earliestStart)) - acknowledgedAt;
 }
 
-/**
- * Converts a duration to a number, because a string would be concatenated instead of added.
- *
- * @throws InvalidOptionError
- */
-function checkMs(name: string, value: unknown): number {
-  const ms = Number(value);
-  if (Number.isNaN(ms)) throw new InvalidOptionError(name, value, 'a number of milliseconds');
+/** @throws InvalidOptionError */
+function checkMs(name: string, ms: number): number {
+  if (typeof ms !== 'number' || Number.isNaN(ms)) throw new InvalidOptionError(name, ms, 'a number of milliseconds');
   return ms;
 }
 

@@ -39,8 +39,7 @@ export interface ConnectedClient<State extends AnyState = AnyState> extends Stat
  * Connects a client over TCP to the members that replicate a state. Resolves at once: the first call finds the leader.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option` when the option name `secret` or `tls` is misspelt; other unknown
- * options only cause a warning
+ * @throws QuorateError with code `unknown-option` if an option name is misspelt
  */
 export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<ConnectedClient<State>> {
   checkOptionKeys('connect', checkOptions('options', options), `${CONNECT_KEYS} state`);

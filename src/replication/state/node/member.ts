@@ -158,8 +158,7 @@ export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica
  * `snapshotEveryEntries`.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option` when the option name `secret`, `tls` or `encryption` is misspelt;
- * other unknown options only cause a warning
+ * @throws QuorateError with code `unknown-option` if an option name is misspelt
  * @throws QuorateError if `rejoin` is set: code `timeout` when no leader answers, `member-running` while a member with
  * this id is running
  * @throws JournalError with code `journal-mismatch` if the directory belongs to another part or group

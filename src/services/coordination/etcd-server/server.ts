@@ -104,7 +104,7 @@ const CLOSE_MS = 3000;
  * @param store - a member of an embedded store, from `openStore` or `openStoreReplica`
  * @throws InvalidOptionError
  * @throws QuorateError with code `address-in-use` or `address-unavailable` if the server cannot listen, or
- *   `unknown-option` if the option name `token` or `tls` is misspelt
+ *   `unknown-option` if an option name is misspelt
  */
 export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: EtcdServerOptions): Promise<EtcdServer> {
   checkOptions('options', options, 'an object with listen');

@@ -5,7 +5,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
-import { warnOfJsonChange } from '../../../base/core/json-loss.ts';
+import { checkJsonChange } from '../../../base/core/json-loss.ts';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
 import { warn } from '../../../base/core/report.ts';
 import { systemRandom } from '../../../base/core/system.ts';
@@ -88,7 +88,7 @@ export async function openSchedule<Input = undefined>(
   const [{ clock }, key] = [store, keyOf(checkName('the name of the schedule', name))];
   const logging = { log: options.log ?? logOf(store) };
   const checked = checkDefinition(definition, logging);
-  warnOfJsonChange(definition.input, { label: `the input of the schedule ${name}`, owner: logging, isTyped: true });
+  checkJsonChange(definition.input, { label: `the input of the schedule ${name}`, owner: logging, isTyped: true });
   if (checked.runBy !== undefined)
     throw new InvalidOptionError('runBy', checked.runBy, 'left out, since a store has no workers; use Queue.schedule');
   const runs = new SlotRuns(store, name, checkHandler('handler', handler) as SlotHandler, options);

@@ -1,12 +1,12 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, pickOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { createWarnOnce, type Report } from '../../../base/core/report.ts';
+import { type Report } from '../../../base/core/report.ts';
 import { retryForever, withAnySignal } from '../../../base/waiting/index.ts';
 import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.ts';
 import { addWork } from '../../../base/waiting/work.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
-import { logOf, createStoreReporter } from '../../coordination/background.ts';
+import { createStoreReporter } from '../../coordination/background.ts';
 import { holdersOf } from '../../coordination/drain.ts';
 import type { Grant } from '../../coordination/recipes/grant.ts';
 import { Mutex } from '../../coordination/recipes/mutex.ts';
@@ -120,7 +120,6 @@ export class SlotRuns {
     }));
     this.#runner = new Runner({
       name: `the handler of the schedule ${name}`,
-      warnOnce: createWarnOnce({ log: options.log ?? logOf(store) }),
       clock: store.clock,
       timeoutMs,
       report: this.#reportStore,

@@ -134,10 +134,8 @@ export class Consumer implements AsyncDisposable {
     const timeoutError = (_: string, cause: unknown): Error =>
       new TimeoutError(`the handler of the group ${group}`, timeoutMs, { cause });
     const name = `the handler of the group ${group} of the stream ${stream}`;
-    const warnOnce = createWarnOnce(reporting);
     const runner = new Runner({
       name,
-      warnOnce,
       clock,
       timeoutMs,
       createTimeoutError: timeoutError,
@@ -153,7 +151,7 @@ export class Consumer implements AsyncDisposable {
       handler: handler as never,
       dead,
       report,
-      warnOnce,
+      warnOnce: createWarnOnce(reporting),
       runner,
       batchLimiter: new BatchLimiter(clock, this.#report),
       logging: reporting,

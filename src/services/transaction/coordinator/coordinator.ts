@@ -31,7 +31,7 @@ import {
 import { PollSchedule } from './poll-schedule.ts';
 import { enqueue, unknownTransaction } from './requests.ts';
 import { ResultReader } from './result-reader.ts';
-import { encodeEvent, encodeResult } from './results.ts';
+import { encodeInput, encodeEvent } from './results.ts';
 import type { RunOutcome } from './execution-end.ts';
 import { SagaRun } from './run.ts';
 import { type AnySaga, type Saga, type SendEventOptions } from './saga.ts';
@@ -211,7 +211,7 @@ export class Coordinator implements AsyncDisposable {
     if (!isSaga(definition)) throw new InvalidOptionError('the transaction', definition, 'created by saga()');
     const name = storedName(definition.name, definition.options.version);
     recordSagaStart(this.#sagas.byName.get(name), definition, this.#options.clock.now());
-    return { id, name, input: encodeResult('the input', input, this.#options, name) };
+    return { id, name, input: encodeInput(input, this.#options, name) };
   }
 
   #requireOpen(): void {

@@ -10,7 +10,7 @@ import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../b
 import { isDefiniteRefusal } from '../../../base/core/outcome.ts';
 import { causesOf, isError, reasonOf } from '../../../base/core/reason.ts';
 import type { WarningOwner } from '../../../base/core/report.ts';
-import { isFailedResponse } from '../../../base/core/response.ts';
+import { isErrorResponse } from '../../../base/core/response.ts';
 import { parseRetryAfter } from '../../../base/core/system.ts';
 import { FinalError } from '../../../base/waiting/retry-decision.ts';
 import { fullReasonOf, isPermanent } from '../../../io/sql/errors.ts';
@@ -105,15 +105,15 @@ export function effectOfError(error: unknown, isRefusal: boolean): Effect {
 const TEMPORARY_STATUSES: readonly number[] = [401, 408, 425, 429];
 
 /**
- * Throws if `result` is a failed HTTP response, because `fetch` does not reject for a status such as 409. Ignores other
- * results.
+ * Throws if `result` is an `Error` or a failed HTTP response, because `fetch` does not reject for a status such as 409.
  *
  * @throws FinalError for a refusal
  * @throws QuorateError with code `not-received` for a retryable status
  */
 export function checkResponse(result: unknown, clock: Clock, owner?: WarningOwner): void {
   warnIfRedirected('a step of a transaction', result, owner);
-  if (!isFailedResponse(result, 'transaction')) return;
+  if (isError(result)) throw result;
+  if (!isErrorResponse(result)) return;
   const { status, headers } = result;
   const message = `the service answered with status ${status}`;
   const isRefusal = status >= 400 && status < 500;

@@ -1,9 +1,8 @@
 /** The types, tracing channels and helpers that the outbox, the inbox and notifications share. */
-import { warnIfErrorReturned } from '../../../base/core/check-response.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { warnerOf, warnOnce as warnProcessOnce, type WarningOwner, type WarnOnce } from '../../../base/core/report.ts';
-import { isErrorResponse } from '../../../base/core/response.ts';
+import { throwIfFailure, isErrorResponse } from '../../../base/core/response.ts';
 import { parseRetryAfter, systemRandom } from '../../../base/core/system.ts';
 import { tracingChannel, type TracedWork } from '../../../io/requests/traced.ts';
 
@@ -61,9 +60,9 @@ export function throwIfErrorResponse(
   name = 'a send function',
 ): void {
   warnIfRedirected(name, answer, warnOnce);
-  // Compatibility: any object with `ok: false` counts as a failure, because some SDKs report errors that way.
+  // Any object with `ok: false` counts as a failure, because some SDKs report errors that way.
   const { ok, status } = Object(answer) as Partial<Response>;
-  if (ok !== false) return warnIfErrorReturned(name, answer, warnOnce);
+  if (ok !== false) return throwIfFailure(name, answer);
   const error = new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
   const requestedMs = isErrorResponse(answer)
     ? parseRetryAfter(answer.headers.get('retry-after') ?? '', clock)

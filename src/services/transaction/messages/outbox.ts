@@ -55,8 +55,7 @@ export interface OutboxMessage<Body = unknown> {
    */
   readonly key: string;
   /**
-   * The content of the message, stored as JSON of at most a million characters. A `Map` or `Set` becomes `{}`, with a
-   * warning.
+   * The content of the message, stored as JSON of at most a million characters. A `Map` or `Set` is refused.
    */
   readonly body: Body;
   /** The message's id, by which receivers detect duplicates. At most 128 characters. @defaultValue a random id */

@@ -7,7 +7,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { TimeoutError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter, warn, createWarnOnce, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import {
   backOffMs,
   holdProcess,
@@ -175,7 +175,6 @@ export class Relay implements AsyncDisposable {
     this.#databaseCalls = new StoreCalls(clock, name);
     this.#runner = new Runner({
       name,
-      warnOnce: createWarnOnce(options),
       clock,
       timeoutMs,
       createTimeoutError,

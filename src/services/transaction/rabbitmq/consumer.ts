@@ -10,9 +10,8 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { asInterruption } from '../../../base/core/interruption.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter, createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../base/core/report.ts';
+import { reporter, type LogOptions, type Report } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
-import { createDecoder } from '../../../base/core/utf8.ts';
 import { backOffMs, holdProcess, linkAbort, sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
 import { KeyedMutex } from '../../../base/waiting/keyed-mutex.ts';
 import { drain, Runner } from '../../../base/waiting/runner.ts';
@@ -187,7 +186,6 @@ export function consumeRabbitMq<Body = unknown>(
 /** The validated options, with defaults. */
 interface ConsumerSettings extends Required<Omit<RabbitMqConsumerOptions, 'onError' | 'log'>> {
   readonly handler: RabbitMqHandler;
-  readonly warnOnce: WarnOnce;
   readonly report: Report;
   readonly reportMessage: Report<[FailedDelivery]>;
 }
@@ -210,7 +208,6 @@ function resolveSettings(options: RabbitMqConsumerOptions, handler: RabbitMqHand
     backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
     maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
-    warnOnce: createWarnOnce(options),
     report: reporter(options, `a consumer of the RabbitMQ queue ${queue} is reconnecting`),
     reportMessage: reporter<[FailedDelivery]>(options, `a message of the RabbitMQ queue ${queue} failed`, fieldsOf),
   };
@@ -402,7 +399,7 @@ function parseDelivery({ content, properties: { messageId, headers } }: AmqpMess
     return {
       id: checkName('messageId', messageId as string),
       key: textOf(headers?.[KEY_HEADER]) ?? null,
-      body: JSON.parse(createDecoder({ fatal: true }).decode(content)),
+      body: JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(content)),
       traceparent: textOf(headers?.['traceparent']),
     };
   } catch (cause) {

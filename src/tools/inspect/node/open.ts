@@ -55,7 +55,7 @@ const MAX_CONNECTIONS = 128;
  * `openInspection(app)` shows all parts of an app, and serves their metrics.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option` if the name of the option `token` is misspelt, `address-in-use` if
+ * @throws QuorateError with code `unknown-option` if an option name is misspelt, `address-in-use` if
  * the port is taken, or `address-unavailable` if the server cannot listen for another reason
  */
 export async function openInspection(

@@ -1,7 +1,7 @@
 /** The TCP health check, and the address handling that it shares with the HTTP check. */
 import { connect } from 'node:net';
 import { parseAddress, type HostPort } from '../../../base/core/address.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { checkSync } from '../../../base/core/callback-results.ts';
@@ -31,8 +31,8 @@ export function createTargetResolver(address: ((node: string) => HostPort) | und
     checkFunction('address', address, 'a function that returns { host, port } for the name of a server');
   return (node) => {
     // Fall back to parsing the server's name. Without a host and port, Node.js would connect to localhost:80.
-    const resolved = checkSync('address', address?.(node)) ?? parseAddress('node', node);
-    const { host, port } = typeof resolved === 'string' ? parseAddress('the result of address', resolved) : resolved;
+    const { host, port } = checkSync('address', address?.(node)) ?? parseAddress('node', node);
+    if (typeof host !== 'string') throw new InvalidOptionError('the host from address', host, 'a string');
     return { host, port, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS };
   };
 }

@@ -8,10 +8,9 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { reporter, type LogOptions, type Report } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemRandom, checkClock } from '../../../base/core/system.ts';
 import { backOffMs, Feed } from '../../../base/waiting/index.ts';
 import type { EndpointSource } from '../../members/member-source.ts';
-import { checkRandom } from '../check-results.ts';
 import type { Endpoint } from '../../members/endpoint.ts';
 import { viewFor } from '../../members/sources.ts';
 import {
@@ -150,7 +149,7 @@ export class DnsEndpoints implements EndpointSource {
     checkNumber('timeoutMs', timeoutMs, { min: 1, max: MAX_TIMER_MS });
     this.#queryOptions = { servers, resolver, timeoutMs, clock: this.#clock };
     checkServers(this.#queryOptions);
-    this.#random = checkRandom(options.random);
+    this.#random = options.random ?? systemRandom;
     this.#report = dnsReporter(options);
     const isAborted = signal?.aborted === true; // if so, `next` rejects instead of the constructor throwing
     this.#feed = new Feed({
@@ -188,7 +187,6 @@ export class DnsEndpoints implements EndpointSource {
   /** @internal */
   [Symbol.asyncIterator](follower: Follower | undefined): this;
   [Symbol.asyncIterator](follower?: Follower): this {
-    if (this.next !== DnsEndpoints.prototype.next) return this; // Compatibility: a subclass can override `next`.
     return viewFor(this, this.#feed[Symbol.asyncIterator](follower));
   }
 

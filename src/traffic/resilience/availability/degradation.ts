@@ -9,7 +9,6 @@ import {
   checkOptions,
   checkRecord,
 } from '../../../base/core/options.ts';
-import { readFlag } from '../../../base/core/callback-results.ts';
 import { checkClock } from '../../../base/core/system.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 
@@ -125,7 +124,7 @@ export class Degradation implements Policy {
   setFeature(name: string, isOn: boolean | null): void {
     this.#featureOf(name);
     if (isOn === null || isOn === undefined) this.#manualOverrides.delete(name);
-    else this.#manualOverrides.set(name, readFlag(isOn));
+    else this.#manualOverrides.set(name, isOn);
   }
 
   /** Whether a feature is on. */

@@ -1,7 +1,6 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { readFlag } from '../../../base/core/callback-results.ts';
 import { afterEffects } from '../../../base/core/outcome.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
 import {
@@ -167,7 +166,7 @@ export class Failover {
    * gets no calls until you pass `true`.
    */
   setAvailable(target: string, isAvailable: boolean): void {
-    this.#breakers[this.#indexOf(target)]!.force(readFlag(isAvailable) ? null : 'open');
+    this.#breakers[this.#indexOf(target)]!.force(isAvailable ? null : 'open');
     if (this.#isStandby) this.#selectTarget();
   }
 
@@ -182,7 +181,7 @@ export class Failover {
   #hasSpareTarget(): boolean {
     // With manual failback and non-idempotent calls, no other target is probed until the current target is down, so a
     // recovered target's circuit stays open. In that case, count a target as usable once its probe is due.
-    const countsDueProbes = this.#options.failback === 'manual' && !readFlag(this.#options.idempotent);
+    const countsDueProbes = this.#options.failback === 'manual' && this.#options.idempotent !== true;
     const usable = this.#breakers
       .map((breaker) => breaker.status())
       .filter(({ state, retryAfterMs }) => (countsDueProbes ? retryAfterMs === 0 : state === 'closed'));

@@ -2,7 +2,7 @@ import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
-import { ignoreRejection, numberSource } from '../../../base/core/callback-results.ts';
+import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { checkClock, systemRandom } from '../../../base/core/system.ts';
 import { exponentialMs } from '../../../base/waiting/index.ts';
 import { responseFailureOf, tryClassify } from '../http-answers.ts';
@@ -126,7 +126,7 @@ function checkBreaker(
     countsLateProbes: options.probeTimeoutMs === undefined,
     slowCallMs: slowCallMs ?? Infinity,
     judge: checkFunction('judge', options.judge ?? judge),
-    random: numberSource('random', options.random, systemRandom),
+    random: options.random ?? systemRandom,
     ...(onStateChange !== undefined && { onStateChange: checkFunction('onStateChange', onStateChange) }),
   };
 }

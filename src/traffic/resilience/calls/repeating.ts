@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { ignoreRejection, readFlag } from '../../../base/core/callback-results.ts';
+import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { hadNoEffect, saysFailed } from '../../../base/core/outcome.ts';
 import { checkClock, systemRandom } from '../../../base/core/system.ts';
 import { checkSignal, sleep } from '../../../base/waiting/index.ts';
@@ -38,19 +38,19 @@ export function canRepeat(error: unknown, rules: RepeatRules): boolean {
   if (isBadArgument(error)) return false;
   // Retry only if the task is idempotent or is known to have had no effect. ECONNREFUSED does not prove that: the task
   // may have sent other requests before the one that failed.
-  return readFlag(rules.idempotent) || saysFailed(error) || wasNotDone(rules, error);
+  return rules.idempotent === true || saysFailed(error) || wasNotDone(rules, error);
 }
 
 /** Whether an attempt that is repeated may have had an effect. Only an idempotent request is repeated in that case. */
 export function mayHaveBeenDone(error: unknown, rules: RepeatRules): boolean {
-  return readFlag(rules.idempotent) && !hadNoEffect(error) && !wasNotDone(rules, error);
+  return rules.idempotent === true && !hadNoEffect(error) && !wasNotDone(rules, error);
 }
 
 /** Whether a retry might succeed. This is the default rule of `Retry` and `Failover`. */
 export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
   // The task rethrew a permanent error as the cause of its own error.
   const wrapsFinalError = !isQuorateError(error) && isFinalError(error);
-  const isFinal = isCallersMistake(error) || (wrapsFinalError && !readFlag(rules.idempotent));
+  const isFinal = isCallersMistake(error) || (wrapsFinalError && rules.idempotent !== true);
   return !isFinal || wasNotDone(rules, error);
 }
 

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { checkAtLeast, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { causesOf } from '../../../base/core/reason.ts';
 import { warnOnce } from '../../../base/core/report.ts';
-import { ignoreRejection, numberSource } from '../../../base/core/callback-results.ts';
+import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { hasBrand, isQuorateError } from '../../../base/core/errors.ts';
 import { afterEffects } from '../../../base/core/outcome.ts';
 import { checkClock, systemRandom } from '../../../base/core/system.ts';
@@ -112,7 +112,7 @@ export class Retry implements Policy {
     const backoffMs = checkAtLeast('backoffMs', options.backoffMs ?? 100, 0);
     const maxBackoffMs = options.maxBackoffMs ?? Math.max(2000, backoffMs);
     this.#backOff = { backoffMs, maxBackoffMs: checkAtLeast('maxBackoffMs', maxBackoffMs, 0) };
-    this.#random = numberSource('random', options.random, systemRandom);
+    this.#random = options.random ?? systemRandom;
   }
 
   /**

@@ -3,7 +3,6 @@
  * `gradient2` and `vegas`.
  */
 import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
-import { numberSource } from '../../../base/core/callback-results.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import { LimitSearch } from './limit-search.ts';
 import { SampleFilter } from './sample-filter.ts';
@@ -169,7 +168,7 @@ const [MEASURE_AFTER, MEASURE_SPREAD] = [15, 15];
 export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options), 1000);
   checkOptionKeys('vegas', options, 'initial min max random');
-  const random = numberSource('random', options.random, systemRandom);
+  const random = options.random ?? systemRandom;
   let limit = initial;
   let minRttMs = Infinity;
   let windowCount = 0;

@@ -1,7 +1,6 @@
 import { numberView } from '../../../base/codec/number-view.ts';
 import { decodeAscii, MIN_NATIVE_BYTES } from '../../../base/codec/utf8.ts';
 import { MalformedError } from '../../../base/core/errors.ts';
-import { createDecoder } from '../../../base/core/utf8.ts';
 
 /** The wire types of Protobuf. */
 export const [VARINT, FIXED_64, DELIMITED, GROUP, FIXED_32] = [0, 1, 2, 3, 5];
@@ -10,7 +9,7 @@ const END_OF_GROUP = 4;
 /** The nesting limit, the same as in Google's parsers. */
 export const MAX_DEPTH = 100;
 
-const decoder = /* @__PURE__ */ createDecoder({ fatal: true, ignoreBOM: true });
+const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Reads the Protobuf wire format sequentially. Each method throws a `MalformedError` on truncated or invalid input. */
 export class WireReader {

@@ -7,7 +7,6 @@ import {
   type OpenMembershipOptions,
 } from '../../../../src/entries/membership/node.ts';
 import { openGossipTransport } from '../../../../src/entries/transport/gossip.ts';
-import { catchWarnings } from '../../../support/warnings.ts';
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 };
 let open: { close(): Promise<void> }[] = [];
@@ -84,16 +83,8 @@ describe('openMembership', () => {
     while (b.member('c') === undefined) await once(b, 'joined');
   });
 
-  it.each<[string, Record<string, unknown>]>([
-    ['colour is not an option of openMembership; remove it', { colour: 'red' }],
-    ['meta is not an option of openMembership; did you mean metadata?', { meta: {} }],
-    ['secrett is not an option of openMembership; did you mean secret?', { secrett: 'sixteen or more random bytes' }],
-    ['sedds is not an option of openMembership; did you mean seeds?', { sedds: [] }],
-  ])('opens with extra keys, and warns once: %s', async (message, options) => {
-    const warnings = catchWarnings();
-    await openMember('a', options);
-    await openMember('b', options);
-    expect(warnings).toEqual([{ message: expect.stringContaining(message), code: 'unknown-option' }]);
+  it.each(['meta', 'secrett', 'sedds'])('refuses the misspelled option %s', async (key) => {
+    await expect(openMember('a', { [key]: 'a' })).rejects.toMatchObject({ code: 'unknown-option' });
   });
 
   it('rejects `ready()` with troubleshooting hints when no seed responds', async () => {

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../../src/entries/core.ts';
-import { idsOf, type Membership, type MembershipChange } from '../../../../src/entries/host.ts';
+import { type Membership, type MembershipChange } from '../../../../src/entries/host.ts';
 import type {
   LogEntry,
   MultiPaxosCommand,
@@ -18,6 +18,7 @@ import {
   type SimulatedDisk,
   type SimulatedHost,
 } from '../../../../src/entries/testing.ts';
+import { idsOf } from '../../../../src/io/driver/members.ts';
 import { flowControlOf, flowControlProblem } from '../../consensus/flow-control.ts';
 import type * as Paxos from '../../../../src/entries/paxos/core.ts';
 

@@ -9,7 +9,6 @@ import {
 } from '../../../../src/replication/state/node/stateful-set.ts';
 import { volumeFile } from '../../../../src/replication/state/node/volume-file.ts';
 import { parseStatefulSet } from '../../../../src/tools/cli/store/stateful-set.ts';
-import { catchWarnings } from '../../../support/warnings.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-pod-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -58,10 +57,8 @@ describe('findPod', () => {
     await expect(find(options as StatefulSetOptions)).rejects.toMatchObject({ code: 'invalid-option', option });
   });
 
-  it('warns about a misspelled option', async () => {
-    const warnings = catchWarnings();
-    await find({ servise: 'pods' } as StatefulSetOptions);
-    expect(warnings).toMatchObject([{ code: 'unknown-option', message: expect.stringContaining('service') }]);
+  it('refuses a misspelled option', async () => {
+    await expect(async () => find({ servise: 'pods' } as StatefulSetOptions)).rejects.toThrow('did you mean service?');
   });
 
   it("rejects the host name of a Deployment's pod", async () => {

@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import { MemberRegistry, Registry, type ServiceRegistry } from '../../../../src/entries/coordination.ts';
 import { Membership } from '../../../../src/entries/membership.ts';
@@ -27,9 +27,9 @@ async function onMembers(time: Owners): Promise<Pair> {
 }
 
 describe.each([
-  ['Registry', onStore, 'wieght', 'meta', { code: 'closed' }],
-  ['MemberRegistry', onMembers, 'weigth', 'metadat', { done: true }], // different typos, because each name triggers only one warning per process
-])('a %s', (_, open, weight, metadata, end) => {
+  ['Registry', onStore, { code: 'closed' }],
+  ['MemberRegistry', onMembers, { done: true }], // different typos, because each name triggers only one warning per process
+])('a %s', (_, open, end) => {
   async function setUp() {
     const time = new Owners();
     const pair = await open(time);
@@ -83,15 +83,10 @@ describe.each([
     expect((await listed())[0]!.metadata).toEqual({ b: '2' });
   });
 
-  it('warns about unknown instance fields without failing', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
-    const { time, writer } = await setUp();
-    const registration = await writer.register('api', { address: 'a:1', [weight]: 2 });
-    await time.settled(registration.update({ ...registration.instance, [metadata]: {} }));
-    expect(warn.mock.calls.map(([message]) => message)).toEqual([
-      `${weight} is not an option of a service instance; did you mean weight?`,
-      `${metadata} is not an option of a service instance; did you mean metadata?`,
-    ]);
+  it('refuses misspelled instance fields', async () => {
+    const { writer } = await setUp();
+    await expect(writer.register('api', { address: 'a:1', ...{ wieght: 2 } })).rejects.toThrow('did you mean weight?');
+    const registration = await writer.register('api', { address: 'a:1' });
+    await expect(registration.update({ meta: {} } as object)).rejects.toThrow('did you mean metadata?');
   });
 });

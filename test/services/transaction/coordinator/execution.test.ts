@@ -3,7 +3,6 @@ import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { RequestError } from '../../../../src/entries/host.ts';
 import { FinalError, saga, type Step, type TransactionStore } from '../../../../src/entries/transaction.ts';
-import { catchWarnings } from '../../../support/warnings.ts';
 import { dyingStore, Scene } from './scene.ts';
 
 let scene: Scene;
@@ -51,12 +50,24 @@ it.each<[string, unknown]>([
   expect(await outcomeAfter(error)).toMatch(new RegExp(`was aborted: step pay failed: .*${words}$`));
 });
 
-it('a coordinator warns of a misspelled `undo` option', async () => {
-  const warnings = catchWarnings();
-  const kind = saga('test', (step: Step) => step('pay', () => 1, { undoo: () => {} } as object));
+it('a coordinator refuses a step with a misspelled `undo` option before it runs', async () => {
+  const pay = vi.fn();
+  const kind = saga('test', (step: Step) => step('pay', pay, { undoo: () => {} } as object));
   await using coordinator = scene.open([kind]);
-  await coordinator.run(kind, 't1');
-  expect(warnings).toMatchObject([{ message: 'undoo is not an option of step; did you mean undo?' }]);
+  await expect(coordinator.run(kind, 't1')).rejects.toThrow('undoo is not an option of step; did you mean undo?');
+  expect(pay).not.toHaveBeenCalled();
+});
+
+it('a coordinator refuses an input whose contents JSON would lose', async () => {
+  const kind = saga('test', (_: Step, prices: unknown) => prices);
+  await using coordinator = scene.open([kind]);
+  await expect(coordinator.run(kind, 't1', new Map([['tea', 3]]))).rejects.toMatchObject({ code: 'not-encodable' });
+});
+
+it('a step that returns a `FinalError` aborts its saga', async () => {
+  const kind = saga('test', (step: Step) => step('pay', () => new FinalError('declined')));
+  await using coordinator = scene.open([kind]);
+  await expect(coordinator.run(kind, 't1')).rejects.toThrow('declined');
 });
 
 it("a saga is flagged as needing attention if the store rejects a step's result", async () => {

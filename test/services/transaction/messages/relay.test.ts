@@ -3,7 +3,6 @@ import { beforeEach, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { Notifications, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.ts';
 import { leaseTable, RangeLeases } from '../../../../src/services/transaction/messages/range-leases.ts';
-import { catchWarnings } from '../../../support/warnings.ts';
 import { skewedClock, YEAR_MS } from '../../../support/skewed-clock.ts';
 import { connectionReset, intercept, withClock } from '../intercept.ts';
 import { Latch } from '../latch.ts';
@@ -132,15 +131,14 @@ it('a notification added while the clock is a year ahead is still sent', async (
   expect(sent).toHaveLength(2);
 });
 
-it('an outbox rejects invalid messages and `pausesMs` values, and warns of unknown options', async () => {
-  const [warnings, notifications] = [catchWarnings(), new Notifications(outbox.database)];
+it('an outbox rejects invalid messages and `pausesMs` values, and misspelled options', async () => {
+  const notifications = new Notifications(outbox.database);
   await expect(add(undefined)).rejects.toMatchObject({ option: 'body' });
   await expect(notifications.add(vi.fn(), { to: '', about: 'a', body: 1 })).rejects.toMatchObject({ option: 'to' });
   for (const pausesMs of [[], [-1], [NaN], [1, Infinity]])
     expect(() => outbox.relay(send, { pausesMs })).toThrow('pausesMs');
-  await outbox.relay(send, { pollMss: 1 } as object).close();
-  await outbox.failing({ limitt: 1 } as object);
-  expect(warnings.map(({ message }) => message.split('mean ')[1])).toEqual(['pollMs?', 'limit?']);
+  expect(() => outbox.relay(send, { pollMss: 1 } as object)).toThrow('did you mean pollMs?');
+  await expect(outbox.failing({ limitt: 1 } as object)).rejects.toThrow('did you mean limit?');
 });
 
 it("a relay's lease counts from the request, however late the response arrives", async () => {

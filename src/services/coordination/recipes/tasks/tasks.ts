@@ -1,12 +1,12 @@
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
 import { checkHandler } from '../../../../base/core/callback-results.ts';
-import { createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../../base/core/report.ts';
+import { type LogOptions, type Report } from '../../../../base/core/report.ts';
 import { systemRandom } from '../../../../base/core/system.ts';
 import { checkSignal, holdProcessUntil } from '../../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../../io/requests/traced.ts';
 import type { CallOptions } from '../../../../io/requests/call-options.ts';
-import { logOf, randomOf, createStoreReporter } from '../../background.ts';
+import { randomOf, createStoreReporter } from '../../background.ts';
 import { requireFencing } from '../../checks.ts';
 import type { CoordinationStore, ListOptions } from '../../store.ts';
 import { retryCall, signalOf } from '../../waits.ts';
@@ -126,7 +126,7 @@ export class Tasks<Input = unknown, Result = unknown> {
   readonly #rules: TaskRules;
   readonly #options: Required<Pick<TasksOptions, 'ttlMs' | 'random'>>;
   readonly #report: Report;
-  readonly #warnings: { readonly name: string; readonly warnOnce: WarnOnce };
+  readonly #handlerName: string;
   readonly #quota: TaskQuota;
 
   /**
@@ -148,10 +148,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     checkNumber('maxAttempts', maxAttempts, { min: 1 });
     checkNumber('maxTasks', maxTasks, { min: 1 });
     this.#store = store;
-    this.#warnings = {
-      name: `the handler of the tasks ${name}`,
-      warnOnce: createWarnOnce({ log: options.log ?? logOf(store) }),
-    };
+    this.#handlerName = `the handler of the tasks ${name}`;
     this.#report = createStoreReporter(store, options, 'a task worker had an error and continues');
     this.#table = new TaskTable(store, name, this.#report, options.log);
     const fieldsOf = ({ id, attempt }: TaskFailure): Record<string, unknown> => ({ task: id, attempt });
@@ -219,7 +216,14 @@ export class Tasks<Input = unknown, Result = unknown> {
     const stop = checkSignal(signal) ?? new AbortController().signal;
     const { ttlMs, random } = this.#options;
     const run = handler as (task: Task<never, never>) => unknown;
-    const common = { table: this.#table, rules: this.#rules, ttlMs, report: this.#report, random, ...this.#warnings };
+    const common = {
+      table: this.#table,
+      rules: this.#rules,
+      ttlMs,
+      report: this.#report,
+      random,
+      name: this.#handlerName,
+    };
     const worker = new TaskWorker({ ...common, handler: (task) => run(task as never), concurrency, timeoutMs, stop });
     await holdProcessUntil(
       this.#store.clock,

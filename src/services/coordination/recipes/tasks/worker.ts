@@ -4,7 +4,7 @@
  */
 import { isTemporary } from '../../../../base/core/error-meaning.ts';
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.ts';
-import type { Report, WarnOnce } from '../../../../base/core/report.ts';
+import type { Report } from '../../../../base/core/report.ts';
 import {
   backOffMs,
   onAbort,
@@ -37,9 +37,8 @@ export interface TaskWorkerOptions {
   readonly ttlMs: number;
   /** Receives store errors. */
   readonly report: Report;
-  /** Names the handler in warnings. */
+  /** Names the handler in errors. */
   readonly name: string;
-  readonly warnOnce: WarnOnce;
   readonly random: () => number;
   /** Stops the worker. */
   readonly stop: AbortSignal;
@@ -74,13 +73,12 @@ export class TaskWorker {
   #identity: WorkerIdentity | null = null;
 
   constructor(options: TaskWorkerOptions) {
-    const { table, timeoutMs, report, name, warnOnce } = options;
+    const { table, timeoutMs, report, name } = options;
     const why = `the handler took longer than timeoutMs (${timeoutMs} ms); allow more time, or split the task`;
     const createTimeoutError = (): Error => new QuorateError('timeout', why, { outcome: 'unknown' });
     this.#options = options;
     this.#runner = new Runner({
       name,
-      warnOnce,
       clock: table.store.clock,
       timeoutMs,
       createTimeoutError,
