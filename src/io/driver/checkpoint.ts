@@ -10,7 +10,7 @@ import { checkWrite } from './check-methods.ts';
 /** For each journal and group, a promise that resolves when all checkpoints started so far have ended. */
 const pendingCheckpoints = /* @__PURE__ */ sharedWeakMap<Journal, Map<string, Promise<void>>>('pendingCheckpoints');
 
-/** Calls `Journal.checkpoint` and records the call for {@link pendingCheckpoint}. @group Inner */
+/** Calls `Journal.checkpoint`, and records the call so that a node can wait for it. @group Inner */
 export function checkpoint(
   journal: Journal,
   group: string,
