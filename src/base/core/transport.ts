@@ -100,8 +100,8 @@ export interface Channel {
    */
   sendQueueTo?(to: NodeId): SendQueue | null | undefined;
   /**
-   * Describes this side of the channel, as of now. A custom transport may omit this method, but the option `loopback` of
-   * `openRequests` needs it.
+   * Describes this side of the channel, as of now. A custom transport may omit this method, but without it
+   * `openRequests` cannot deliver a node's requests to itself.
    */
   localEnd?(): LocalEnd | undefined;
   /**

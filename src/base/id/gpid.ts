@@ -4,7 +4,6 @@
  */
 import { InvalidOptionError, MalformedError } from '../core/errors.ts';
 import { checkNumber, checkOptions } from '../core/options.ts';
-import { warnOnce } from '../core/report.ts';
 import { canonicalIp } from './ip.ts';
 
 /**
@@ -143,29 +142,21 @@ export function compareGpids(a: Gpid | string, b: Gpid | string): number {
  * `older`, whose in-memory state is lost; do not count it as an additional member. Returns `false` for the same run, a
  * different address, or equal start times.
  *
- * Each process needs its own port. With port 0, any later process on the machine counts as a restart, with a warning.
+ * It is also `false` for port 0, which all processes on a machine can share. Pass `port` to `localGpid`.
  *
  * @throws MalformedError for a string that is not a gpid
  */
 export function isRestartOf(newer: Gpid | string, older: Gpid | string): boolean {
   newer = fieldsOf('newer', newer);
   older = fieldsOf('older', older);
-  const isRestart = newer.ip === older.ip && newer.port === older.port && newer.startTimeUs > older.startTimeUs;
-  if (isRestart && newer.port === 0) warnOnce(NO_PORT_WARNING, 'invalid-option', () => NO_PORT_WARNING);
-  return isRestart;
+  return (
+    newer.port !== 0 && newer.port === older.port && newer.ip === older.ip && newer.startTimeUs > older.startTimeUs
+  );
 }
 
-const NO_PORT_WARNING =
-  'isRestartOf got gpids with port 0, so it cannot tell a restart from another process on the same machine; give each process its own port in localGpid';
-
-/**
- * The fields of a gpid that is given as an object or a string. `''` and `{}` are accepted, as placeholders for an
- * unknown process.
- */
+/** The fields of a gpid that is given as an object or a string. */
 function fieldsOf(name: string, gpid: Gpid | string): Gpid {
-  if (typeof gpid === 'string' && gpid !== '') return parseGpidFields(gpid);
-  if (gpid === undefined || gpid === null) throw new InvalidOptionError(name, gpid, 'a gpid or its text');
-  return gpid as Gpid;
+  return typeof gpid === 'string' ? parseGpidFields(gpid) : checkOptions(name, gpid, 'a gpid or its text');
 }
 
 /**

@@ -1,9 +1,8 @@
 /** A message id is a gpid (global process id, which changes at every restart) followed by a counter. */
-import { MalformedError, QuorateError } from '../core/errors.ts';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
-import { warnOnce } from '../core/report.ts';
-import { systemGlobals } from '../core/system.ts';
-import { compareGpids, formatGpid, parseGpid, parseOption, type Gpid } from './gpid.ts';
+import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.ts';
+import { checkNumber, checkOptions } from '../core/options.ts';
+import { processOfWorkerThread, systemGlobals } from '../core/system.ts';
+import { compareGpids, formatGpid, parseGpid, parseGpidFields, parseOption, type Gpid } from './gpid.ts';
 
 /** The parts of a message id. */
 export interface MessageId {
@@ -38,40 +37,19 @@ export interface MessageIds {
 /** Options of {@link messageIds}. */
 export interface MessageIdsOptions {
   /**
-   * The counter of the first id, at least 1. A generator with this option has its own counter.
+   * The counter of the first id, at least 1. A generator with this option has its own counter, so a simulation that
+   * passes it gets the same ids in each run.
    *
-   * @defaultValue 1, or the next unused number for a gpid from `localGpid`. A restarted process has a new gpid
+   * @defaultValue the next unused number for this gpid, from 1. A restarted process has a new gpid
    */
   readonly first?: number;
 }
 
-const DUPLICATE_IDS_WARNING =
-  'messageIds was called twice for one gpid, and both generators make the same ids; share one generator';
-
-/**
- * The first id of the most recently created generator. If the next generator starts with the same id, both would
- * produce duplicates, which causes a warning. Remembering one id is enough, since a process has one gpid.
- */
-let latestFirstId = '';
-
-const SHARED_GPID_WARNING =
-  'worker threads share the gpid of their process, so their message ids repeat; pass nonce: true to localGpid';
-
-/** The id prefix of the gpid that `recordSharedGpid` recorded; empty if there is none. */
-let sharedPrefix = '';
-
-/** Records a gpid that other threads may share, so that {@link messageIds} can warn about it. */
-export function recordSharedGpid(gpid: Gpid): void {
-  sharedPrefix = `${formatGpid(gpid)}/`;
-}
-
 /** The state that all copies of this package in a thread share. Other versions read it, so its shape is permanent. */
 interface LocalIds {
+  /** Previous release: a copy of 1.1.0 in the same process fails without this field. */
   readonly processGpid: Gpid;
-  /**
-   * Counters by gpid, shared between generators so that they never produce the same id. Only this process's real gpids
-   * are cached. Any other gpid starts at 1 each time, so that simulations are repeatable.
-   */
+  /** Counters by id prefix, shared between generators so that they never produce the same id. */
   readonly counters: Map<string, Counter>;
 }
 
@@ -82,46 +60,40 @@ interface Counter {
   next: number;
 }
 
-/** Records the pid and start time that all gpids of this process share. */
-export function recordLocalGpid(gpid: Gpid): void {
-  globals[LOCAL_IDS] = { processGpid: gpid, counters: globals[LOCAL_IDS]?.counters ?? new Map<string, Counter>() };
+/** Returns this thread's counter for a gpid, and creates it on first use. */
+export function claimCounter(gpid: Gpid): Counter {
+  const { counters } = (globals[LOCAL_IDS] ??= { processGpid: gpid, counters: new Map<string, Counter>() });
+  return counters.getOrInsert(`${formatGpid(gpid)}/`, { next: 1 });
 }
 
-function newCounter(prefix: string, first: number): Counter {
-  if (prefix + first === latestFirstId) warnOnce(DUPLICATE_IDS_WARNING, 'invalid-option', () => DUPLICATE_IDS_WARNING);
-  if (prefix === sharedPrefix && first === 1)
-    warnOnce(SHARED_GPID_WARNING, 'invalid-option', () => SHARED_GPID_WARNING);
-  latestFirstId = prefix + first;
-  return { next: first };
-}
-
-function defaultCounter(prefix: string, { pid, startTimeUs }: Gpid): Counter {
-  const local = globals[LOCAL_IDS];
-  const counter = local?.counters.get(prefix) ?? newCounter(prefix, 1);
-  if (pid === local?.processGpid.pid && startTimeUs === local.processGpid.startTimeUs)
-    local.counters.set(prefix, counter);
-  return counter;
+/**
+ * Threads cannot share a counter. So a worker thread counts for a gpid of its process only if `localGpid` has claimed
+ * that gpid for the thread.
+ */
+function sharedCounter(text: string): Counter {
+  const [gpid, host] = [parseGpidFields(text), processOfWorkerThread()];
+  const isOfProcess = host?.pid === gpid.pid && host.startTimeUs === gpid.startTimeUs;
+  if (!isOfProcess || globals[LOCAL_IDS]?.counters.has(`${text}/`) === true) return claimCounter(gpid);
+  const allowed = 'from localGpid in this worker thread, without nonce: false, or other threads would repeat its ids';
+  throw new InvalidOptionError('gpid', text, allowed);
 }
 
 /**
  * Creates a generator of globally unique ids. Each id is the gpid plus a counter:
- * `10.0.0.7:4100:1700000000000000:4242/1`. All generators for a gpid from `localGpid` share one counter, even across
- * copies of this package. For any other gpid, create only one generator: a second would repeat its ids.
+ * `10.0.0.7:4100:1700000000000000:4242/1`. All generators for one gpid share a counter, even across copies of this
+ * package. The counter stays in memory until the thread ends.
  *
  * The ids are easy to guess, so do not use them as secrets. They do
  * not sort by time either; the counter orders only the ids of one sender.
  *
- * @throws InvalidOptionError when a field of the gpid or an option is wrong
+ * @throws InvalidOptionError when a field of the gpid or an option is wrong, or when a worker thread passes a gpid that
+ * other threads of its process may have too
  */
 export function messageIds(gpid: Gpid | string, options: MessageIdsOptions = {}): MessageIds {
-  checkOptionKeysLite('messageIds', options, 'first');
   const text = formatGpid(gpid);
   const prefix = `${text}/`;
-  const first = checkOptions('options', options).first ?? null;
-  const counter =
-    first === null
-      ? defaultCounter(prefix, parseGpid(text))
-      : newCounter(prefix, checkNumber('first', first, { min: 1 }));
+  const { first } = checkOptions('options', options);
+  const counter = first === undefined ? sharedCounter(text) : { next: checkNumber('first', first, { min: 1 }) };
   return {
     next() {
       if (counter.next > Number.MAX_SAFE_INTEGER)

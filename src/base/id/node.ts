@@ -5,12 +5,12 @@
 import { randomBytes } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
 import { performance } from 'node:perf_hooks';
-import { isMainThread } from 'node:worker_threads';
+import { isMainThread, threadId } from 'node:worker_threads';
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkOptions } from '../core/options.ts';
 import { isPromise } from '../core/callback-results.ts';
 import { formatGpid, parseGpid, type Gpid } from './gpid.ts';
-import { recordLocalGpid, recordSharedGpid } from './message-id.ts';
+import { claimCounter } from './message-id.ts';
 
 /** Options of {@link localGpid}. */
 export interface LocalGpidOptions {
@@ -28,8 +28,8 @@ export interface LocalGpidOptions {
    * The nonce: a number from 0 to 2^32 - 1, `true` for a random one (chosen once per process and per worker thread), or
    * `false` for none.
    *
-   * @defaultValue `true` if the pid is below 300, otherwise `false`. Containers reuse small pids and addresses, so
-   * without a nonce only the clock would tell two runs apart
+   * @defaultValue in a worker thread, a number that no other thread of the process has. Otherwise `true` if the pid is
+   * below 300: containers reuse small pids and addresses, so only the clock would tell two runs apart
    */
   readonly nonce?: number | boolean;
 }
@@ -40,31 +40,42 @@ export interface LocalGpidOptions {
  */
 const LOW_PID_LIMIT = 300;
 
+/** How many low bits of a worker thread's default nonce hold its thread id. */
+const THREAD_ID_BITS = 20;
+
 let randomNonce: number | undefined;
 /** The detected IP address of this machine. Cached, so that the gpid stays the same when the network changes. */
 let cachedIp: string | undefined;
 
 /**
  * Returns the gpid of this process. Equal options give the same gpid until the process ends, even if the clock changes.
- * The start time is `performance.timeOrigin`, in microseconds. Worker threads that create message ids need a `nonce`.
+ * The start time is `performance.timeOrigin`, in microseconds. Each worker thread gets its own gpid, through its nonce.
  *
  * @throws InvalidOptionError naming the option, its value and what is allowed
  */
 export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {
-  checkOptionKeysLite('localGpid', options, 'ip port nonce');
   if (isPromise(options)) throw new InvalidOptionError('options', options, 'awaited first');
   checkOptions('options', options, 'an object, such as { port: 4100 }');
-  const { ip = (cachedIp ??= findIp()), port = 0, nonce = process.pid < LOW_PID_LIMIT } = options;
-  const resolvedNonce = nonce === true ? (randomNonce ??= randomBytes(4).readUInt32BE()) : nonce;
+  const { ip = (cachedIp ??= findIp()), port = 0, nonce = defaultNonce() } = options;
+  const resolvedNonce = nonce === true ? drawNonce() : nonce;
   const startTimeUs = Math.round(performance.timeOrigin * 1000);
   const fields: Gpid = { ip, port, startTimeUs, pid: process.pid };
   // The round trip validates and canonicalizes the fields.
   const gpid = parseGpid(formatGpid(resolvedNonce === false ? fields : { ...fields, nonce: resolvedNonce }));
   if (gpid.ip === '0.0.0.0' || gpid.ip === '::')
     throw new InvalidOptionError('ip', ip, 'the address at which other machines reach this one');
-  recordLocalGpid(fields);
-  if (!isMainThread && resolvedNonce === false) recordSharedGpid(gpid);
+  if (isMainThread || resolvedNonce !== false) claimCounter(gpid);
   return gpid;
+}
+
+function drawNonce(): number {
+  return (randomNonce ??= randomBytes(4).readUInt32BE());
+}
+
+/** Threads share a pid and a start time. Random nonces alone would collide in a pool that replaces its threads often. */
+function defaultNonce(): number | boolean {
+  if (isMainThread) return process.pid < LOW_PID_LIMIT;
+  return ((drawNonce() << THREAD_ID_BITS) + threadId) >>> 0;
 }
 
 /** The address at which other machines probably reach this one. */

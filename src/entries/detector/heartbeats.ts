@@ -18,7 +18,6 @@ export type {
 export { Heartbeats } from '../../traffic/detector/heartbeats/heartbeats.ts';
 export type {
   HeartbeatsEvents,
-  HeartbeatsLogger,
   HeartbeatsOptions,
   HeartbeatsStatus,
 } from '../../traffic/detector/heartbeats/heartbeats.ts';
@@ -34,7 +33,7 @@ export type {
   HeartbeatMetadata,
   Stopping,
 } from '../../traffic/detector/heartbeats/messages.ts';
-export type { HeartbeatOptions } from '../../traffic/detector/heartbeats/options.ts';
+export type { HeartbeatLinkStatus, HeartbeatOptions } from '../../traffic/detector/heartbeats/options.ts';
 export { initialState } from '../../traffic/detector/heartbeats/state.ts';
 export type {
   HeartbeatCounters,

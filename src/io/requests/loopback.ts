@@ -1,7 +1,6 @@
 /** Delivers a node's messages to itself, which transports do not. */
 import type { Clock } from '../../base/core/clock.ts';
 import { copyData } from '../../base/core/copy-data.ts';
-import { InvalidOptionError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import { captureAsyncContext } from '../../base/core/system.ts';
 import { trySend, type Channel, type ChannelListener, type DropReason } from '../../base/core/transport.ts';
@@ -100,11 +99,4 @@ export function withLoopback(channel: Channel, id: NodeId, clock: Clock): Channe
       };
     },
   };
-}
-
-/** The id of a channel's own node. @throws InvalidOptionError if the channel does not tell it */
-export function localIdOf(channel: Channel): NodeId {
-  const id = channel.localEnd?.()?.id;
-  if (id !== undefined) return id;
-  throw new InvalidOptionError('loopback', true, 'false, unless the channel has the method localEnd');
 }

@@ -18,9 +18,7 @@ export function notSentError(channel: Channel, to: NodeId, reason: DropReason): 
     case 'dropped':
       return new QuorateError(
         'unreachable',
-        to === channel.localEnd?.()?.id
-          ? `${to} is this node itself, so the request was not sent; to let it answer, pass loopback: true to openRequests or rpcClient`
-          : `${to} cannot be reached now: the request was not sent; status().peers of the transport says why`,
+        `${to} cannot be reached now: the request was not sent; status().peers of the transport says why`,
       );
   }
 }

@@ -16,7 +16,7 @@ import { trySend, type Channel, type DropReason } from '../../base/core/transpor
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.ts';
 import { checkCallOptions } from './call-options.ts';
 import { LateRequests, type RequestHooks } from './late-requests.ts';
-import { localIdOf, SelfConnection } from './loopback.ts';
+import { SelfConnection } from './loopback.ts';
 import { notSentError } from './not-sent.ts';
 import {
   addClusterId,
@@ -41,13 +41,6 @@ export interface RequestsOptions extends LogOptions {
    * @defaultValue none: requests fail at once with `not-served`, until {@link Requests.serve} sets a handler
    */
   readonly handler?: RequestHandler;
-  /**
-   * Whether a request to this node's own id goes to its own handler. It is then encoded, limited, timed out and
-   * cancelled like any other request. Set this if the node is one of the members that it asks.
-   *
-   * @defaultValue false: such a request fails with `unreachable`
-   */
-  readonly loopback?: boolean;
   /**
    * Set this on the serving side if the handler has more than one effect. An error that it only passes on then reaches
    * the requester with the outcome `unknown`. A `RequestError` that the handler creates keeps its outcome.
@@ -92,7 +85,7 @@ export interface RequestsOptions extends LogOptions {
   readonly random?: () => number;
 }
 
-const KEYS = 'clock handler loopback multiStep onError log timeoutMs maxPending maxServing maxServingPerPeer random';
+const KEYS = 'clock handler multiStep onError log timeoutMs maxPending maxServing maxServingPerPeer random';
 
 /** Options of one request. */
 export interface RequestOptions {
@@ -130,6 +123,9 @@ export interface Requests extends AsyncDisposable {
    * Sends a request to a peer and waits for the answer, keeping the process alive meanwhile. There are three results:
    * the answer; an error with outcome `failed` if the request certainly had no effect; an error with outcome `unknown`
    * if it may have had one.
+   *
+   * A request to this node's own id goes to its own handler. It is encoded, limited, timed out and cancelled like any
+   * other request.
    *
    * @throws With outcome `failed`: `unreachable` (the peer is not connected), `not-served` (the peer has no handler
    * yet), `too-large`, `overloaded` (`maxPending` requests are pending, the peer is serving too many, or the send queue
@@ -205,6 +201,11 @@ export class ChannelRequests implements Requests {
   servedCluster: ServedCluster | null = null;
   /** Whether `serveClients` answers on this channel, so that a route may also ask the member of this process. */
   servesLog = false;
+  /**
+   * This node's id. Messages to it go to this node's own handler. The first request reads it from the channel, unless
+   * an owner that knows the transport has set it: a custom channel need not tell its id.
+   */
+  ownId: NodeId | undefined;
   /** The default timeout of a request, in milliseconds. */
   readonly timeoutMs: number;
   readonly #channel: Channel;
@@ -221,10 +222,6 @@ export class ChannelRequests implements Requests {
   /** How many pending requests keep the process alive. */
   #keepAliveCount = 0;
   #isInBackground = false;
-  /** This node's id, while new requests to it go to its own handler. */
-  #loopbackId: NodeId | undefined;
-  /** This node's id, once it has sent a request to itself. Answers and cancellations then take the same way. */
-  #ownId: NodeId | undefined;
   readonly #self: SelfConnection;
   #releaseProcess: Cancel = () => {};
   #lastId = 0;
@@ -239,7 +236,6 @@ export class ChannelRequests implements Requests {
     const minServing = checkNumber('maxServingPerPeer', options.maxServingPerPeer ?? 1, { min: 1 });
     const maxServing = checkNumber('maxServing', options.maxServing ?? Math.max(4096, minServing), { min: 1 });
     const { maxServingPerPeer = Math.ceil(maxServing / 2) } = options;
-    if (options.loopback === true) this.#loopbackId = localIdOf(channel);
     this.#channel = channel;
     this.#clock = clock;
     this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
@@ -263,9 +259,9 @@ export class ChannelRequests implements Requests {
       expire: (pending) => this.#expire(pending),
     });
     this.#self = new SelfConnection(channel, clock, {
-      receive: (message) => void (this.#closed || this.#receive(this.#ownId!, message)),
-      isWaiting: () => this.#pending.values().some(({ to }) => to === this.#ownId),
-      lost: () => this.#onPeerChange(this.#ownId!, false),
+      receive: (message) => void (this.#closed || this.#receive(this.ownId!, message)),
+      isWaiting: () => this.#pending.values().some(({ to }) => to === this.ownId),
+      lost: () => this.#onPeerChange(this.ownId!, false),
     });
     this.#stopListening = channel.listen({
       message: (from, message) => this.#receive(from, message),
@@ -322,8 +318,8 @@ export class ChannelRequests implements Requests {
       this.calledCluster?.expectedId(to),
     );
     const message = traceparent === undefined ? envelope : { ...envelope, traceparent };
-    if (to === this.#loopbackId) this.#ownId = to;
-    const reason = to === this.#loopbackId ? this.#send(to, message) : trySend(this.#channel, to, message);
+    this.ownId ??= this.#channel.localEnd?.()?.id;
+    const reason = this.#send(to, message);
     if (reason !== null) throw notSentError(this.#channel, to, reason);
     const deadline = this.#clock.now() + timeoutMs;
     const pending: PendingRequest = { to, id, timeoutMs, deadline, waiter, holdsProcess: !this.#isInBackground };
@@ -333,18 +329,7 @@ export class ChannelRequests implements Requests {
 
   #send(to: NodeId, envelope: object): DropReason | null {
     if (this.#closed) return 'closed';
-    return to === this.#ownId ? this.#self.send(envelope) : trySend(this.#channel, to, envelope);
-  }
-
-  /** Runs `action`. Requests that it makes synchronously to `id`, this node's id, go to this node's own handler. */
-  withLoopback<Result>(id: NodeId, action: () => Result): Result {
-    const previous = this.#loopbackId;
-    this.#loopbackId = id;
-    try {
-      return action();
-    } finally {
-      this.#loopbackId = previous;
-    }
+    return to === this.ownId ? this.#self.send(envelope) : trySend(this.#channel, to, envelope);
   }
 
   /** Runs `action`. Requests that it makes synchronously do not keep the process alive. */

@@ -167,6 +167,7 @@ export class MemberUpdates {
 /** The events to emit when a member's record changes. */
 function eventsForChange(before: Member, after: Member): MemberChange['type'][] {
   const change = eventForStateChange(before, after);
+  if (change === 'restarted' && before.state !== 'alive' && after.state === 'alive') return [change, 'recovered'];
   // One update can change both the state and the address or metadata.
   const isSameRun = before.run === after.run && before.state !== 'left' && isLive(after);
   const isUpdated = isSameRun && !sameDetails(before, after);

@@ -68,7 +68,7 @@ export interface MembershipEvents {
   joined: [member: Member];
   /** A member does not answer. Unless it answers soon, it is declared failed. */
   suspected: [member: Member];
-  /** A member that was suspected or had failed is alive again. */
+  /** A member that was suspected or had failed is alive again. If it is a new process, `restarted` comes first. */
   recovered: [member: Member];
   /** A member was declared failed: it stopped answering without leaving. */
   failed: [member: Member];

@@ -27,7 +27,6 @@ const LARGE_RESEND_DELAY_MS = 500;
  */
 export class MemberRequests {
   readonly #requests: ChannelRequests;
-  readonly #ownId: NodeId;
   /** The last round trip to each slow member, in milliseconds. */
   readonly #roundTrips = new Map<NodeId, number>();
   /** The pings that have timed out since each member's last answer. */
@@ -35,7 +34,7 @@ export class MemberRequests {
 
   constructor(requests: ChannelRequests, ownId: NodeId) {
     this.#requests = requests;
-    this.#ownId = ownId;
+    requests.ownId = ownId;
     requests.onPeerUp.add((id) => this.#recordRoundTrip(id, 0));
   }
 
@@ -46,8 +45,7 @@ export class MemberRequests {
 
   /** Sends a request to any member, including the member of this process. */
   request(id: NodeId, body: unknown, options: RequestOptions, hooks?: RequestHooks): Promise<unknown> {
-    const request = (): Promise<unknown> => this.#requests.request(id, body, options, hooks);
-    return id === this.#ownId && this.reachesOwnMember ? this.#requests.withLoopback(id, request) : request();
+    return this.#requests.request(id, body, options, hooks);
   }
 
   /** Sends a single request, or one attempt of `call`. */

@@ -28,27 +28,24 @@ function isInOrder(time: number, last: number): boolean {
 }
 
 /**
- * The slow path of `readNow`: converts `now` to a number, and checks that it is not decades before `from`, which would
+ * The slow path of `readNow`: checks that `now` is a number, and not decades before `from`, which would
  * mean that they come from different clocks.
  *
  * @throws InvalidOptionError
  */
 function validateNow(now: number, from: number): number {
-  const ms = readTime('now', now);
-  if (ms > 0 && from - ms > CLOCKS_APART_MS)
+  readTime('now', now);
+  if (now > 0 && from - now > CLOCKS_APART_MS)
     throw new InvalidOptionError('now', now, `on the clock of the last heartbeat, ${from}`);
-  return ms;
+  return now;
 }
 
 /** Checks that `at` is a finite time, and not before `last`. @throws InvalidOptionError */
 export function checkTime(at: number, last: number): void {
   if (isInOrder(at, last)) return;
-  if (typeof at === 'bigint') throw new InvalidOptionError('at', at, 'a time in milliseconds, not a bigint');
-  if (!(at >= last && at < Infinity))
-    throw new InvalidOptionError(
-      'at',
-      at,
-      `a finite time, ${last > -Infinity ? `${last} or later` : 'in milliseconds'}`,
-    );
-  readTime('at', at);
+  throw new InvalidOptionError(
+    'at',
+    at,
+    `a finite time in milliseconds${last > -Infinity ? `, ${last} or later` : ''}`,
+  );
 }

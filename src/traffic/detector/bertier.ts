@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.ts';
 
 /** Options of {@link Bertier}. */
@@ -39,7 +39,6 @@ export class Bertier extends ExpectedArrival {
 
   /** @throws InvalidOptionError */
   constructor(options: BertierOptions = {}) {
-    checkOptionKeysLite('Bertier', options, 'intervalMs gamma beta phi windowSize');
     const { intervalMs = 1000, gamma = 0.1, beta = 1, phi = 4, windowSize = 1000 } = options;
     super(options, windowSize, 2);
     this.gamma = checkNumber('gamma', gamma, { min: 1e-6, max: 1, integer: false });

@@ -1,5 +1,4 @@
-import { checkOptionKeysLite } from '../../base/core/options.ts';
-import { checkDuration, type Configured } from './durations.ts';
+import { checkDuration } from './durations.ts';
 import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.ts';
 
 /** Options of {@link ChenNfdE}. */
@@ -38,7 +37,6 @@ export class ChenNfdE extends ExpectedArrival {
 
   /** @throws InvalidOptionError */
   constructor(options: ChenNfdEOptions = {}) {
-    checkOptionKeysLite('ChenNfdE', options as Configured<ChenNfdEOptions>, 'intervalMs marginMs windowSize quality');
     super(options, options.windowSize ?? 32, 0);
     this.marginMs = checkDuration('marginMs', options.marginMs ?? 1500);
   }

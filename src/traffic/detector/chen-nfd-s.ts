@@ -1,6 +1,6 @@
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptions } from '../../base/core/options.ts';
 import { Detector, HIGHEST_SEQUENCE, LAST_ARRIVAL, linearSuspicion, WAIT_START } from './detector.ts';
-import { checkDuration, type Configured } from './durations.ts';
+import { checkDuration } from './durations.ts';
 
 /** Options of {@link ChenNfdS}. */
 export interface ChenNfdSOptions {
@@ -38,7 +38,6 @@ export class ChenNfdS extends Detector {
 
   /** @throws InvalidOptionError */
   constructor(options: ChenNfdSOptions) {
-    checkOptionKeysLite('ChenNfdS', options as Configured<ChenNfdSOptions>, 'firstSentAt intervalMs shiftMs quality');
     super(0);
     checkOptions('options', options, 'an object with firstSentAt');
     const { firstSentAt, intervalMs = 1000, shiftMs = 1500 } = options;

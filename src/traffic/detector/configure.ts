@@ -5,7 +5,7 @@
  */
 import { exponentialMs } from '../../base/waiting/index.ts';
 import { QuorateError } from '../../base/core/errors.ts';
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkOptions } from '../../base/core/options.ts';
 import { checkDuration } from './durations.ts';
 import {
   allMissingProbability,
@@ -25,7 +25,6 @@ import { qualityOfNfdE, qualityOfNfdS, type NfdEQuality, type NfdSQuality } from
 const MAX_INTERVALS = 1_000_000;
 /** The smallest safety margin that detectors accept: `shiftMs` of `ChenNfdS`, or `marginMs` of `ChenNfdE`. */
 const MIN_SHIFT_MS = 0.001;
-const SHARED_OPTION_KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
 
 /** Limits on how often and how long a live process may be suspected, and on the heartbeat rate. */
 export interface MistakeRequirements {
@@ -97,7 +96,6 @@ export interface NfdEConfiguration {
  */
 export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration {
   const { detectionTimeMs, loss, delay } = checkOptions('requirements', requirements, 'an object of requirements');
-  checkOptionKeysLite('configureNfdS', requirements, `${SHARED_OPTION_KEYS} detectionTimeMs`);
   const intervalMs = chooseInterval(requirements, {
     link: resolveLink(requirements),
     requirement: 'detectionTimeMs',
@@ -123,7 +121,6 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
 export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration {
   checkOptions('requirements', requirements, 'an object of requirements');
   const { detectionBeyondDelayMs, loss, delay } = requirements;
-  checkOptionKeysLite('configureNfdE', requirements, `${SHARED_OPTION_KEYS} detectionBeyondDelayMs`);
   const intervalMs = chooseInterval(requirements, {
     link: unsynchronisedLink(requirements),
     requirement: 'detectionBeyondDelayMs',

@@ -4,9 +4,3 @@ import { checkNumber } from '../../base/core/options.ts';
 export function checkDuration(name: string, ms: number): number {
   return checkNumber(name, ms, { min: 0.001, integer: false });
 }
-
-/**
- * Allows an extra `quality` key, so that the result of `configureNfdS` or `configureNfdE` can be spread into a
- * detector's options without an unknown-option warning.
- */
-export type Configured<Options> = Options & { readonly quality?: unknown };

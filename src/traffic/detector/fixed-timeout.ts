@@ -1,4 +1,3 @@
-import { checkOptionKeysLite } from '../../base/core/options.ts';
 import { Detector, linearSuspicion, WAIT_START } from './detector.ts';
 import { checkDuration } from './durations.ts';
 
@@ -27,7 +26,6 @@ export class FixedTimeout extends Detector {
 
   /** @throws InvalidOptionError */
   constructor(options: FixedTimeoutOptions = {}) {
-    checkOptionKeysLite('FixedTimeout', options, 'timeoutMs');
     super(0);
     this.timeoutMs = checkDuration('timeoutMs', options.timeoutMs ?? 5000);
   }

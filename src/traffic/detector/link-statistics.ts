@@ -1,5 +1,5 @@
 import { sum } from '../../base/core/arithmetic.ts';
-import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import type { DelayMoments } from './link.ts';
 
 /** Options of {@link LinkStatistics}. */
@@ -52,7 +52,6 @@ export class LinkStatistics {
 
   /** @throws InvalidOptionError */
   constructor(options: LinkStatisticsOptions = {}) {
-    checkOptionKeysLite('LinkStatistics', options, 'windowSize synchronisedClocks');
     const size = checkNumber('windowSize', options.windowSize ?? 1000, { min: 2, max: 0x10_0000 });
     this.#sequences = new Float64Array(size).fill(-1);
     this.#delays = new Float64Array(size);

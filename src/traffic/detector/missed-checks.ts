@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { Detector, WAIT_START } from './detector.ts';
 import { checkDuration } from './durations.ts';
 
@@ -32,7 +32,6 @@ export class MissedChecks extends Detector {
 
   /** @throws InvalidOptionError */
   constructor(options: MissedChecksOptions = {}) {
-    checkOptionKeysLite('MissedChecks', options, 'intervalMs misses');
     super(0);
     this.intervalMs = checkDuration('intervalMs', options.intervalMs ?? 1000);
     this.misses = checkNumber('misses', options.misses ?? 2, { min: 1 });

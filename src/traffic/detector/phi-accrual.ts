@@ -8,7 +8,7 @@
  * and the process is suspected once phi reaches `threshold`. `PhiAccrual` collects the intervals. Its subclasses each
  * supply a distribution: exponential, normal, or a logistic approximation of the normal.
  */
-import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { checkTime, readNow, readState } from './arguments.ts';
 import { checkDuration } from './durations.ts';
 import type { FailureDetector } from './failure-detector.ts';
@@ -76,14 +76,14 @@ abstract class PhiAccrual implements FailureDetector {
       if (this.#isMeasuring) this.record(intervalMs);
       this.#outliers = 0;
     }
-    this.#waitStart = Number(at);
+    this.#waitStart = at;
     this.#isMeasuring = true;
-    this.#highestSequence = Number(sequence);
+    this.#highestSequence = sequence;
   }
 
   expectFrom(at: number): void {
     checkTime(at, this.#waitStart);
-    this.#waitStart = Number(at);
+    this.#waitStart = at;
     this.#isMeasuring = false;
   }
 
@@ -130,7 +130,7 @@ abstract class PhiAccrual implements FailureDetector {
 
   /** Returns all that the detector has learned, as numbers for `restore`. */
   state(): readonly number[] {
-    // The format has no field for the outlier count. While measuring, the last heartbeat's time equals `#waitStart`, so
+    // Stored format: there is no field for the outlier count. While measuring, the last heartbeat's time equals `#waitStart`, so
     // the count is added to that time, and `restore` recovers it by subtracting `#waitStart`.
     const lastHeartbeat = this.#isMeasuring ? this.#waitStart + this.#outliers : -Infinity;
     return [this.#waitStart, lastHeartbeat, this.#highestSequence].concat(this.intervalWindow.save(this.savedExtras()));
@@ -148,7 +148,7 @@ abstract class PhiAccrual implements FailureDetector {
   }
 
   /**
-   * Extra numbers that the saved state format requires. `restore` ignores them, since they derive from the options.
+   * Stored format: extra numbers in the saved state. `restore` ignores them, since they derive from the options.
    * @internal
    */
   protected savedExtras(): number[] {
@@ -188,7 +188,6 @@ export class ExponentialPhi extends PhiAccrual {
 
   /** @throws InvalidOptionError */
   constructor(options: ExponentialPhiOptions = {}) {
-    checkOptionKeysLite('ExponentialPhi', options, 'threshold windowSize intervalMs maxIntervalMs');
     super(options);
     const { intervalMs = 1000, maxIntervalMs = 2 * intervalMs } = options;
     this.#maxIntervalMs = checkDuration('maxIntervalMs', maxIntervalMs);
@@ -319,11 +318,6 @@ abstract class DeviationPhi extends PhiAccrual {
 export class LogisticPhi extends DeviationPhi {
   /** @throws InvalidOptionError */
   constructor(options: DeviationPhiOptions = {}) {
-    checkOptionKeysLite(
-      'LogisticPhi',
-      options,
-      'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs',
-    );
     super(options);
   }
 
@@ -348,11 +342,6 @@ export class LogisticPhi extends DeviationPhi {
 export class NormalPhi extends DeviationPhi {
   /** @throws InvalidOptionError */
   constructor(options: DeviationPhiOptions = {}) {
-    checkOptionKeysLite(
-      'NormalPhi',
-      options,
-      'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs',
-    );
     super(options);
   }
 

@@ -2,8 +2,8 @@
  * Predicts how often and for how long the NFD-S and NFD-E failure detectors wrongly suspect a live process, with the
  * formulas of Chen, Toueg & Aguilera (2002). The paper calls such a false positive a "mistake".
  */
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
-import { checkDuration, type Configured } from './durations.ts';
+import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkDuration } from './durations.ts';
 import {
   allMissingProbability,
   arrivalProbability,
@@ -105,11 +105,6 @@ const ALWAYS_MISTAKEN: MistakeQuality = {
  */
 export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
   const { intervalMs, shiftMs } = checkOptions('options', options, 'an object of options');
-  checkOptionKeysLite(
-    'qualityOfNfdS',
-    options as Configured<NfdSQualityOptions>,
-    'loss delay intervalMs shiftMs quality',
-  );
   checkShift('shiftMs', shiftMs, intervalMs);
   const quality = mistakeQuality(resolveLink(options), intervalMs, shiftMs);
   return { detectionTimeMs: shiftMs + intervalMs, ...quality };
@@ -126,11 +121,6 @@ export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
  */
 export function qualityOfNfdE(options: NfdEQualityOptions): NfdEQuality {
   const { intervalMs, marginMs } = checkOptions('options', options, 'an object of options');
-  checkOptionKeysLite(
-    'qualityOfNfdE',
-    options as Configured<NfdEQualityOptions>,
-    'loss delay intervalMs marginMs quality',
-  );
   checkShift('marginMs', marginMs, intervalMs);
   const quality = mistakeQuality(unsynchronisedLink(options), intervalMs, marginMs);
   return { detectionBeyondDelayMs: marginMs + intervalMs, ...quality };

@@ -6,13 +6,8 @@ import { InvalidOptionError } from '../../base/core/errors.ts';
  */
 export const CLOCKS_APART_MS = 1e12;
 
-/** Validates a time in milliseconds. Converts a `Date` or a numeric string. @throws InvalidOptionError */
+/** Validates a time in milliseconds. @throws InvalidOptionError */
 export function readTime(name: string, time: unknown): number {
-  return typeof time === 'number' && !isNaN(time) ? time : convertTime(name, time);
-}
-
-function convertTime(name: string, time: unknown): number {
-  const ms = Number(time || NaN);
-  if (Number.isNaN(ms)) throw new InvalidOptionError(name, time, 'a time in milliseconds, such as performance.now()');
-  return ms;
+  if (typeof time === 'number' && !isNaN(time)) return time;
+  throw new InvalidOptionError(name, time, 'a time in milliseconds, such as performance.now()');
 }

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { checkDuration } from './durations.ts';
 import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.ts';
 
@@ -34,7 +34,6 @@ export class TwoWindow extends ExpectedArrival {
 
   /** @throws InvalidOptionError */
   constructor(options: TwoWindowOptions = {}) {
-    checkOptionKeysLite('TwoWindow', options, 'intervalMs marginMs shortWindowSize windowSize');
     const { marginMs = 1500, shortWindowSize = 1, windowSize = 1000 } = options;
     const short = checkNumber('shortWindowSize', shortWindowSize, { min: 1, max: 64 });
     super(options, checkNumber('windowSize', windowSize, { min: short }), 0);

@@ -4,10 +4,11 @@ import { listMembers, type FixedMembers, type ListedMember } from '../../base/co
 import { checkNodeId, isNodeId, type NodeId } from '../../base/core/node-id.ts';
 import type { ReportOptions } from '../../base/core/report.ts';
 import type { Transport } from '../../base/core/transport.ts';
+import type { Follower } from '../../base/waiting/feed.ts';
 import { MemberAddresses } from '../../io/driver/member-addresses.ts';
 import type { Endpoint } from './endpoint.ts';
 import { noServersReason, type ApplyList } from './follow-source.ts';
-import type { MemberSource } from './member-source.ts';
+import { isProvisional, type MemberSource } from './member-source.ts';
 import { SourceFollower } from './source-follower.ts';
 
 interface MemberListOptions {
@@ -70,6 +71,7 @@ export class MemberList {
   readonly #options: MemberListOptions;
   readonly #addresses: MemberAddresses | null;
   #followed: MemberSource | undefined;
+  #follower: Follower = {};
   #endpoints: readonly Endpoint[] = [];
   #hasList = false;
   /** Whether the wait for a provisional list has timed out. */
@@ -112,8 +114,9 @@ export class MemberList {
   /** Follows a source until `close`. An empty first list means that no member has registered yet. */
   follow(source: MemberSource, { updateRing, mayBeStale, keepsSuspected = false }: FollowOptions = {}): void {
     this.#followed = source;
+    this.#follower = { keepsSuspected };
     void this.source.follow(source, {
-      follower: { keepsSuspected },
+      follower: this.#follower,
       allowsEmpty: () => false,
       apply: (endpoints, skipped) => {
         this.#useList(endpoints);
@@ -134,7 +137,7 @@ export class MemberList {
 
   #useList(endpoints: readonly Endpoint[]): void {
     const valid = endpoints.filter(({ node }) => isNodeId(node));
-    if (this.#followed!.isKnown !== false) this.source.markKnown();
+    if (!isProvisional(this.#followed!, this.#follower)) this.source.markKnown();
     this.#apply(
       valid.map(({ node }) => ({ id: node })),
       valid,

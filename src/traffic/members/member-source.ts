@@ -1,5 +1,6 @@
 import type { FixedMembers } from '../../base/core/members.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
+import type { Follower } from '../../base/waiting/feed.ts';
 import type { Endpoint } from './endpoint.ts';
 
 /**
@@ -25,12 +26,18 @@ export interface MemberSource extends AsyncIterable<readonly NodeId[] | readonly
    */
   readonly isKnown?: boolean | undefined;
   /**
-   * Whether a group should wait for the provisional list to become known. Compatibility: only while a gossip member tries
+   * Whether a group should wait for the provisional list to become known. That is so only while a gossip member tries
    * to join, since the first member of a group need not call `join`, and may stay alone.
    *
    * @internal
    */
   readonly isWorthAwaiting?: () => boolean;
+  /**
+   * Replaces `isKnown` for a part that keeps suspected members. Its list does not depend on who has been heard from.
+   *
+   * @internal
+   */
+  readonly isKnownWithSuspected?: () => boolean;
   /** Whether to skip an invalid entry, instead of rejecting its whole list. @defaultValue false */
   readonly skipInvalid?: boolean | undefined;
 }
@@ -59,4 +66,10 @@ export function isMemberSource<List = readonly NodeId[] | readonly Endpoint[]>(
   members: unknown,
 ): members is AsyncIterable<List> {
   return typeof (Object(members) as Partial<MemberSource>)[Symbol.asyncIterator] === 'function';
+}
+
+/** Whether the list that a source gives to a follower is provisional. */
+export function isProvisional(source: Partial<MemberSource>, follower?: Follower): boolean {
+  const isKnown = follower?.keepsSuspected === true ? source.isKnownWithSuspected?.() : undefined;
+  return (isKnown ?? source.isKnown) === false;
 }

@@ -44,7 +44,7 @@ export class PeerWaits {
     const clock = this.#clock;
     const deadline = clock.now() + timeoutMs;
     const done = this.until(() => isDone() || clock.now() >= deadline, askPeers).then(() => true);
-    // Compatibility: stop waiting if the clock does not advance. Users' tests may await `close()` with a paused virtual
+    // Stop waiting if the clock does not advance. Users' tests may await `close()` with a paused virtual
     // clock, on which the timeout would never expire.
     for (let before = -Infinity; clock.now() > before;) {
       before = clock.now();

@@ -3,7 +3,7 @@ import { ClosedError, QuorateError } from '../../base/core/errors.ts';
 import type { Report, ReportOptions } from '../../base/core/report.ts';
 import { checkReadyOptions, type ReadyOptions } from '../../io/requests/ready-options.ts';
 import { followSource, noServersReason, sourceReporter, type ApplyList, type FollowRules } from './follow-source.ts';
-import type { MemberSource } from './member-source.ts';
+import { isProvisional, type MemberSource } from './member-source.ts';
 import { PeerWaits } from './peer-waits.ts';
 
 interface FollowerRules<List> extends Omit<FollowRules<List>, 'signal' | 'onError'> {
@@ -49,18 +49,18 @@ export class SourceFollower {
   /** Applies each list. Resolves when the source has ended or failed, or the part has closed. */
   async follow<List>(source: AsyncIterable<List>, rules: FollowerRules<List>): Promise<void> {
     const report = sourceReporter(this.#options, source);
-    const isProvisional = (): boolean => (source as Partial<MemberSource>).isKnown === false;
+    const isComplete = (): boolean => !isProvisional(source as Partial<MemberSource>, rules.follower);
     const onError: Report = (error) => {
       if (this.isClosed) return;
       this.error = error;
-      if (noServersReason(error) === undefined) this.isKnown ||= !isProvisional(); // an empty list is a list too
+      if (noServersReason(error) === undefined) this.isKnown ||= isComplete(); // an empty list is a list too
       if (rules.handles?.(error) !== true) report(error);
       this.#waits.wake();
     };
     const apply: ApplyList = (endpoints, skipped) => {
       rules.apply(endpoints, skipped);
       this.error = undefined;
-      this.isKnown ||= !isProvisional();
+      this.isKnown ||= isComplete();
       this.#waits.wake();
     };
     this.isKnown = false;

@@ -11,7 +11,6 @@ import { checkClientOptions } from './client-options.ts';
 import { preferredCodecs, type CallCodec } from './codecs.ts';
 import type { Methods, ServiceDefinition } from './contract.ts';
 import { Endpoint } from './endpoint.ts';
-import { LoopbackSender } from './loopback-sender.ts';
 import type { Middleware } from './middleware.ts';
 import type { OutgoingCall } from './outgoing-call.ts';
 import { ServerProbe } from './server-probe.ts';
@@ -23,7 +22,7 @@ import { TransportAddresses, TransportSender } from './transport-sender.ts';
 export interface RpcClientOptions extends LogOptions {
   /** The transport that connects the client to the servers. It stays open when the client closes. */
   readonly transport: Transport;
-  /** The servers to call: see {@link RpcServers}. */
+  /** The servers to call: see {@link RpcServers}. This node's own id stands for the RPC server on `transport`. */
   readonly servers: RpcServers | Members;
   /**
    * Whether an empty list from a source removes all servers. Set it if the source is authoritative, as
@@ -32,12 +31,6 @@ export interface RpcClientOptions extends LogOptions {
    * @defaultValue false: the last servers stay, since an empty list more often means that discovery failed
    */
   readonly allowEmpty?: boolean;
-  /**
-   * Whether the client also calls the RPC server on its own transport, if `servers` has that node's id.
-   *
-   * @defaultValue false: that server counts as `unreachable`, so calls go to the others
-   */
-  readonly loopback?: boolean;
   /** Wraps each call, including all its attempts. The first middleware is the outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<OutgoingCall>>;
   /**
@@ -95,7 +88,7 @@ export interface RpcClientOptions extends LogOptions {
 }
 
 const OPTION_KEYS =
-  'transport servers allowEmpty loopback middleware timeoutMs maxAttempts maxCalls hedgeMs budget balancer codecs onError log clock random';
+  'transport servers allowEmpty middleware timeoutMs maxAttempts maxCalls hedgeMs budget balancer codecs onError log clock random';
 
 /** The servers of an {@link RpcClient}. */
 export interface RpcClientStatus {
@@ -113,8 +106,6 @@ export class RpcClient implements AsyncDisposable {
   readonly #addresses: TransportAddresses;
   readonly #servers: RpcServerList;
   readonly #clock: Clock;
-  /** The id of this node, if the client calls its server too. */
-  readonly #loopbackId: NodeId | undefined;
   /** Builds the call settings for a service, which may have its own codec. */
   readonly #createSettings: (serviceCodec: CallCodec | undefined) => ClientSettings;
 
@@ -127,7 +118,6 @@ export class RpcClient implements AsyncDisposable {
     const maxCalls = options.maxCalls === undefined ? undefined : checkNumber('maxCalls', options.maxCalls, { min: 1 });
     this.#endpoint = Endpoint.of(transport, clock);
     this.#clock = clock;
-    this.#loopbackId = options.loopback === true ? transport.id : undefined;
     this.#addresses = new TransportAddresses(transport);
     try {
       this.#servers = new RpcServerList(options, this.#addresses, balancer, clock);
@@ -138,9 +128,7 @@ export class RpcClient implements AsyncDisposable {
     this.#endpoint.addClient(this);
     if (maxCalls !== undefined) this.#endpoint.requests.limitPending(maxCalls);
     const createSender = (preferred: readonly CallCodec[]): TransportSender =>
-      options.loopback === true
-        ? new LoopbackSender(transport.id, this.#endpoint, preferred, settings)
-        : new TransportSender(this.#endpoint, preferred, settings);
+      new TransportSender(this.#endpoint, preferred, settings);
     const defaultSender = createSender(codecs);
     this.#createSettings = (serviceCodec) => {
       const sender = serviceCodec === undefined ? defaultSender : createSender(preferredCodecs(serviceCodec, codecs));
@@ -165,11 +153,12 @@ export class RpcClient implements AsyncDisposable {
    */
   async ready(options?: ReadyOptions): Promise<void> {
     const probe = new ServerProbe(this.#endpoint, this.#clock, () => this.#servers.wake());
-    const isUp = (id: NodeId): boolean => (id === this.#loopbackId ? this.#endpoint.isServing : probe.answered.has(id));
-    const hint =
-      this.#loopbackId === undefined && this.#endpoint.isServing ? ', or set loopback to call this node' : '';
     try {
-      await this.#servers.ready(options, isUp, (id) => void probe.probe(id), hint);
+      await this.#servers.ready(
+        options,
+        (id) => probe.answered.has(id),
+        (id) => void probe.probe(id),
+      );
     } finally {
       probe.stop();
     }

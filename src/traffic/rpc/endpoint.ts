@@ -53,6 +53,7 @@ export class Endpoint {
       },
       (body, from, message) => this.#recordOverload(body, from, message),
     );
+    this.requests.ownId = transport.id;
   }
 
   /** Returns the endpoint of a transport, and creates it on first use. @throws InvalidOptionError */

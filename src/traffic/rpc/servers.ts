@@ -123,21 +123,19 @@ export class RpcServerList {
   /**
    * Resolves when the list is known, and `isUp` holds for a server that may get calls.
    *
-   * @param hint - a further remedy, for the error
    * @param contact - called for such servers until then. It must not start a second attempt while one is running
    */
   ready(
     options: ReadyOptions | undefined,
     isUp: (id: NodeId) => boolean,
     contact: (id: NodeId) => void,
-    hint = '',
   ): Promise<void> {
     const usable = (): NodeId[] => this.#balancer.nodes.filter((id) => this.#balancer.stateOf?.(id)?.weight !== 0);
     const missing = (): string | undefined => {
       const ids = usable();
       if (ids.some(isUp)) return undefined;
       if (ids.length === 0) return noServersReason(this.#source.error) ?? 'it has no servers that take calls';
-      return `none of its ${ids.length} servers has answered; start one, or check their addresses${hint}`;
+      return `none of its ${ids.length} servers has answered; start one, or check their addresses`;
     };
     return this.#source.ready(options, { missing, prepare: () => usable().forEach(contact) });
   }

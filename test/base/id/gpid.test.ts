@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, MalformedError } from 'quorate/core';
 import { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid } from 'quorate/id';
 import { budget } from '../../support/budget.ts';
-import { catchWarnings } from '../../support/warnings.ts';
 import { gpids, similarGpids } from './arbitraries.ts';
 
 const LONGEST_IP = Array(8).fill('abcd').join(':');
@@ -152,9 +151,6 @@ function attempt<T>(call: () => T): T | Error {
   }
 }
 
-it('`isRestartOf` warns once if it finds a restart between gpids without a port', () => {
-  const warnings = catchWarnings();
-  const compare = (port: number) => isRestartOf(`10.0.0.7:${port}:2000:2`, `10.0.0.7:${port}:1000:1`);
-  expect([compare(7000), warnings.length]).toEqual([true, 0]);
-  expect([compare(0), compare(0), warnings.length]).toEqual([true, true, 1]);
+it('a later process is no restart if neither gpid has a port', () => {
+  expect(isRestartOf('10.0.0.7:0:2000:8', '10.0.0.7:0:1000:7')).toBe(false);
 });

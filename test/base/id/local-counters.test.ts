@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { messageIds, parseMessageId, type Gpid } from 'quorate/id';
+import { messageIds, parseGpid, parseMessageId, type Gpid } from 'quorate/id';
 import { localGpid } from 'quorate/id/node';
 
 const local = (nonce: number): Gpid => localGpid({ ip: '10.9.8.6', port: 4322, nonce });
@@ -10,8 +10,8 @@ describe('the counter of a new message id generator', () => {
     expect([1, 2, 1, 2].map((nonce) => firstCounter(local(nonce)))).toEqual([1, 1, 2, 2]);
   });
 
-  it.each(['pid', 'startTimeUs'] as const)("starts at 1 if the gpid's `%s` differs from this process's", (field) => {
-    const gpids = [3, 4, 3].map(local).map((gpid) => ({ ...gpid, [field]: gpid[field] + 1 }));
-    expect(gpids.map(firstCounter)).toEqual([1, 1, 1]);
+  it('continues for a gpid that was built or parsed', () => {
+    const gpid = { ip: '10.9.8.5', port: 1, startTimeUs: 2, pid: 3 };
+    expect([gpid, { ...gpid }, parseGpid('10.9.8.5:1:2:3')].map(firstCounter)).toEqual([1, 2, 3]);
   });
 });

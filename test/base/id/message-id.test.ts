@@ -14,8 +14,9 @@ const counters = fc.oneof(
 
 describe('messageIds', () => {
   it('counts from 1', () => {
-    const ids = messageIds(sampleGpid);
-    const text = formatGpid(sampleGpid);
+    const gpid = { ...sampleGpid, nonce: 9001 };
+    const ids = messageIds(gpid);
+    const text = formatGpid(gpid);
     expect([ids.next(), ids.next(), ids.next()]).toEqual([`${text}/1`, `${text}/2`, `${text}/3`]);
   });
 
@@ -97,12 +98,3 @@ function badCounters(): string[] {
     (counter) => `10.0.0.7:1:2:3/${counter}`,
   );
 }
-
-it('generators share no counter if their gpid differs from the local gpid in pid or start time', () => {
-  const own = localGpid({ port: 3 });
-  const others = [
-    { ...own, pid: own.pid + 1 },
-    { ...own, startTimeUs: 1 },
-  ];
-  expect([...others, ...others].map((gpid) => parseMessageId(messageIds(gpid).next()).counter)).toEqual([1, 1, 1, 1]);
-});

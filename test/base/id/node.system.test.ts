@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import { text } from 'node:stream/consumers';
+import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { expect, it } from 'vitest';
-import { formatGpid, isRestartOf, parseGpid } from 'quorate/id';
+import { formatGpid, isRestartOf, messageIds, parseGpid, parseMessageId } from 'quorate/id';
 import { localGpid } from 'quorate/id/node';
 import { bundledForTests } from '../../e2e/process/bundle.ts';
 
@@ -15,13 +15,23 @@ it('each process gets a different gpid, and the later process counts as a restar
   expect(isRestartOf(parseGpid(formatGpid(localGpid({ ...address, nonce: false }))), second!)).toBe(false);
 });
 
-it.each([false, true])(
-  'a worker thread warns of duplicate message ids unless it has a nonce (nonce: %s)',
-  async (nonce) => {
-    const { stderr } = new Worker(program('thread-ids'), { workerData: nonce, stderr: true, execArgv: [] });
-    expect((await text(stderr)).includes('message ids repeat')).toBe(!nonce);
-  },
-);
+it('the main thread and each worker thread make different message ids', async () => {
+  const ids = [messageIds(localGpid(address)).next(), ...(await Promise.all([{}, {}, {}].map(firstIdOfThread)))];
+  expect(new Set(ids).size).toBe(4);
+  expect(ids.map((id) => parseMessageId(id).gpid.pid)).toEqual(Array(4).fill(process.pid));
+});
+
+it.each([
+  ['has no nonce', { nonce: false }],
+  ['comes from the main thread', { gpid: formatGpid(localGpid({ ...address, nonce: true })) }],
+])('a worker thread gets no message ids for a gpid that %s', async (_, data) => {
+  expect(await firstIdOfThread(data)).toBe('invalid-option');
+});
+
+async function firstIdOfThread(workerData: object): Promise<string> {
+  const [id] = await once(new Worker(program('thread-ids'), { workerData, execArgv: [] }), 'message');
+  return id as string;
+}
 
 /** Runs a child process that prints its gpid, and returns the output. */
 function readChildGpid(): string {

@@ -43,18 +43,13 @@ function detectorMistakes(make: (intervalMs: number) => FailureDetector): Mistak
         { refused: 'time' },
       ]),
     ),
-    ['a bigint', () => afterHeartbeat(5n), { refused: 'not a bigint' }],
-    ['no time for the first heartbeat', () => afterHeartbeat(undefined), { refused: 'in milliseconds' }],
-    [
-      'a Date',
-      () => afterHeartbeat(new Date(5)).suspicion(untyped(new Date(3000))),
-      { gives: afterHeartbeat(5).suspicion(3000) },
-    ],
-    [
-      'a string as a time',
-      () => afterHeartbeat('5').suspicion(untyped('3000')),
-      { gives: afterHeartbeat(5).suspicion(3000) },
-    ],
+    ...Object.entries({ 'no time': undefined, 'a bigint': 5n, 'a Date': new Date(5), 'a string': '5' }).map(
+      ([what, time]): Mistake => [
+        `${what} for the first heartbeat`,
+        () => afterHeartbeat(time),
+        { refused: 'in milliseconds' },
+      ],
+    ),
     ['wall-clock time for heartbeats only', () => afterHeartbeat(WALL_CLOCK).isSuspect(5), { refused: 'now is 5' }],
     ['a new state through JSON', () => restored(throughJson(make(1000).state())), { gives: make(1000).state() }],
     ['no state', () => restored(undefined), { refused: 'state' }],

@@ -66,7 +66,7 @@ export default {
     ...invalidIdMistakes((value) => id.isRestartOf(later, value)),
     ['texts', () => [early, later, last].map((run) => id.isRestartOf(later, run)), { gives: [true, false, false] }],
     ['an object and a string', () => id.isRestartOf(id.parseGpid(later), early), { gives: true }],
-    ['an empty string', () => id.isRestartOf(later, ''), { gives: false }],
+    ['an empty string', () => id.isRestartOf(later, ''), { refused: 'gpid' }],
   ],
   compareGpids: [
     ...invalidIdMistakes((value) => id.compareGpids(value, early)),
@@ -80,8 +80,7 @@ export default {
   messageIds: [
     ...invalidIdMistakes(id.messageIds),
     invalidText(id.messageIds),
-    ['a string', () => id.messageIds(early).next(), { gives: `${early}/1` }],
-    ['a generator for each id', () => [1, 2, 3].map(() => id.messageIds(later).next()), { warns: 'same ids' }],
+    ['a string', () => id.messageIds(early, { first: 1 }).next(), { gives: `${early}/1` }],
   ],
   formatMessageId: [
     ...invalidIdMistakes(id.formatMessageId),

@@ -23,11 +23,11 @@ const transports: Record<string, () => Transport | Promise<Transport>> = {
 };
 
 describe.each(Object.entries(transports))('a request to the own id on the %s transport', (_, open) => {
-  it('reaches the handler with `loopback`, as a copy, until the transport closes', async () => {
+  it('reaches the handler as a copy, until the transport closes', async () => {
     await using transport = await open();
     const stored: unknown[] = [];
     const handler = (body: unknown, { from }: RequestContext) => (stored.push({ from, body }), stored);
-    await using requests = openRequests(transport.channel('c'), { handler, loopback: true });
+    await using requests = openRequests(transport.channel('c'), { handler });
     const body = { items: [1] };
     const pending = requests.request('a', body);
     body.items.push(2);
@@ -44,7 +44,7 @@ describe.each(Object.entries(transports))('a request to the own id on the %s tra
     await using transport = await open();
     const signals: AbortSignal[] = [];
     const handler = (_: unknown, { signal }: RequestContext) => (signals.push(signal), new Promise(() => {}));
-    await using requests = openRequests(transport.channel('c'), { handler, loopback: true, clock });
+    await using requests = openRequests(transport.channel('c'), { handler, clock });
     const result = requests.request('a', 1).catch((error: unknown) => error);
     await clock.run(1000);
     await transport.close();
@@ -57,25 +57,18 @@ describe.each(Object.entries(transports))('a request to the own id on the %s tra
     const tenant = new AsyncLocalStorage<string>();
     await using transport = await open();
     const handler = () => tenant.getStore() ?? 'none';
-    await using requests = openRequests(transport.channel('c'), { handler, loopback: true });
+    await using requests = openRequests(transport.channel('c'), { handler });
     expect(await tenant.run('caller', () => requests.request('a', 1))).toBe('none');
-  });
-
-  it('is unreachable without the option, and the error names it', async () => {
-    await using transport = await open();
-    await using requests = openRequests(transport.channel('c'), { handler: () => 1 });
-    const message = expect.stringContaining('loopback: true');
-    await expect(requests.request('a', 1)).rejects.toMatchObject({ code: 'unreachable', outcome: 'failed', message });
   });
 });
 
-describe.each(['a', 'b'])('with `loopback`, a request from a to %s', (to) => {
+describe.each(['a', 'b'])('a request from a to %s', (to) => {
   function start(options: RequestsOptions) {
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ clock, codec: messagePackCodec() });
     const [a, b] = ['a', 'b'].map((id) => {
       const channel = network.transport(id, { maxMessageBytes: 400 }).channel('c');
-      const requests = openRequests(channel, { clock, loopback: true, onError: () => {}, ...options });
+      const requests = openRequests(channel, { clock, onError: () => {}, ...options });
       onTestFinished(() => requests.close());
       return requests;
     });
@@ -137,14 +130,14 @@ it('a request to the own id carries what the codec makes of its body, as one to 
     decode: (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(bytes)),
   };
   const transport = new MemoryNetwork({ codec }).transport('a');
-  await using requests = openRequests(transport.channel('c'), { handler: (body) => typeof body, loopback: true });
+  await using requests = openRequests(transport.channel('c'), { handler: (body) => typeof body });
   expect(await requests.request('a', new Date(0))).toBe('string');
 });
 
 it('requests to the own id share one timer that checks the transport, and leave none behind', async () => {
   const clock = new VirtualClock();
   const transport = new MemoryNetwork({ clock }).transport('a');
-  await using requests = openRequests(transport.channel('c'), { handler: () => 1, loopback: true, clock });
+  await using requests = openRequests(transport.channel('c'), { handler: () => 1, clock });
   const after = vi.spyOn(clock, 'after');
   await Promise.all([...Array.from({ length: 50 }, () => requests.request('a', 1)), clock.run(10_000)]);
   expect(after.mock.calls.filter(([ms]) => ms > 0).length).toBeLessThan(10);
@@ -154,7 +147,7 @@ it('a request to the own id is lost with its transport, also while one to a peer
   const clock = new VirtualClock();
   const transport = createTransport({ id: 'a', addresses: { b: 'b' }, send: () => {} });
   const handler = () => new Promise(() => {});
-  await using requests = openRequests(transport.channel('c'), { handler, loopback: true, clock });
+  await using requests = openRequests(transport.channel('c'), { handler, clock });
   const [own] = ['a', 'b'].map((to) => requests.request(to, 1).catch((error: unknown) => error));
   await clock.run(1000);
   await transport.close();
@@ -165,21 +158,21 @@ it('a request to the own id is lost with its transport, also while one to a peer
 it('a loop of requests to the own id lets timers fire', async () => {
   await using requests = openRequests(new MemoryNetwork().transport('a').channel('c'), {
     handler: () => 1,
-    loopback: true,
   });
   const signal = AbortSignal.timeout(1);
   for (let count = 0; count < 1e6 && !signal.aborted; count++) await requests.request('a', 1);
   expect(signal.aborted).toBe(true);
 });
 
-it('refuses `loopback` on a channel that does not tell its node', () => {
+it('a request is `unreachable` on a channel that does not tell its node', async () => {
   const channel: Channel = {
     name: 'c',
     supports: { ordered: true, maxBytes: 100 },
     send: () => false,
     listen: () => () => {},
   };
-  expect(() => openRequests(channel, { loopback: true })).toThrow('localEnd');
+  await using requests = openRequests(channel, { handler: () => 1 });
+  await expect(requests.request('a', 1)).rejects.toMatchObject({ code: 'unreachable', outcome: 'failed' });
 });
 
 it('a channel with loopback keeps the routes and size limits of peers, and frees the channel when it stops', async () => {

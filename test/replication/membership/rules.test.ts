@@ -12,6 +12,16 @@ function receiveEvent(solo: MembershipHarness, run: string, time: number): void 
 }
 
 describe('updates about a remote member', () => {
+  it.each([
+    ['alive', 0],
+    ['failed', 1],
+  ] as const)('the restart of a member that was %s is followed by %i `recovered` events', (state, count) => {
+    const solo = new MembershipHarness().meet(memberOf('b'), memberOf('c'));
+    solo.gossip('b', memberOf('c', { state }));
+    solo.gossip('b', memberOf('c', { run: runOf(200) }));
+    expect([solo.outputsOf('restarted').length, solo.outputsOf('recovered').length]).toEqual([1, count]);
+  });
+
   it('a restarted process supersedes its predecessor, whatever their incarnation numbers', () => {
     const solo = new MembershipHarness().meet(
       memberOf('b', { incarnation: 100, state: 'failed' }),

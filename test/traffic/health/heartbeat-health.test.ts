@@ -66,7 +66,7 @@ describe('heartbeatHealth', () => {
     const stop = processes.health.onRecovery!((node) => recovered.push(node));
     processes.start('b', 2);
     await clock.run(3000);
-    expect([heard, recovered]).toEqual([['b up'], ['b']]);
+    expect([new Set(heard), recovered]).toEqual([new Set(['b up']), ['b']]);
     stop();
   });
 

@@ -4,12 +4,13 @@
  */
 import type { NodeId } from '../../../base/core/node-id.ts';
 import type { HeartbeatMetadata } from './messages.ts';
+import type { HeartbeatLinkStatus } from './options.ts';
 
 /** A command that the host gives to its `HeartbeatMachine`. @group Machine */
 export type HeartbeatCommand =
   /** Start sending heartbeats to this peer. */
   | { readonly type: 'beatTo'; readonly peer: NodeId }
-  /** Stop sending heartbeats to this peer, without notice. It will suspect this process if it is still watching. */
+  /** Stop sending heartbeats to this peer. It will suspect this process if it is still watching. */
   | { readonly type: 'stopBeatingTo'; readonly peer: NodeId }
   /** Watch the heartbeats of this peer from now on. */
   | { readonly type: 'watch'; readonly peer: NodeId }
@@ -47,7 +48,15 @@ export type HeartbeatOutput =
   /** The command `stop` is complete: the host has all the messages that announce it. */
   | { readonly type: 'left' };
 
-/** A peer's first heartbeat arrived, or a suspected peer sent one without having restarted. */
+/** What the sending and the receiving half of the machine share. */
+export interface MachineContext {
+  readonly emit: (output: HeartbeatOutput) => void;
+  /** Queues a control message. */
+  readonly send: (to: NodeId, type: 'request' | 'silence') => void;
+  readonly link: HeartbeatLinkStatus;
+}
+
+/** A peer's first heartbeat arrived, or a suspected or stopped peer is back. */
 export interface PeerTrusted {
   readonly peer: NodeId;
   /** The gpid of the peer's run, as a string. */
@@ -66,7 +75,7 @@ export interface PeerSuspected {
 /** Why a peer is suspected: no heartbeat came for too long, or the connection to it was lost. */
 export type SuspicionReason = 'silence' | 'disconnected';
 
-/** A peer restarted and lost its in-memory state. The new run is trusted. */
+/** A peer restarted and lost its in-memory state. If it was suspected or had stopped, `trusted` follows. */
 export interface PeerRestarted {
   readonly peer: NodeId;
   /** The gpid of the peer's new run, as a string. */

@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
 import type { Log } from '../../../base/core/log.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import {
   resolveLogOption,
@@ -22,6 +22,7 @@ import { holdProcessUntil } from '../../../base/waiting/index.ts';
 import { Driver } from '../../../io/driver/driver.ts';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
 import { callListeners, emitFailure } from '../../../io/driver/node-events.ts';
+import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
 import type { EndpointSource, Members, SourceOptions } from '../../members/member-source.ts';
 import type {
   HeartbeatCommand,
@@ -35,10 +36,8 @@ import type {
 } from './commands.ts';
 import { checkGroupMembers, HeartbeatGroup } from './group.ts';
 import { HeartbeatLink } from './link.ts';
-import { LinkedMachine } from './linked-machine.ts';
-import type { HeartbeatMachine } from './machine.ts';
-import { checkLoad, checkMetadata } from './messages.ts';
-import type { LinkMessage } from './signals.ts';
+import { HeartbeatMachine } from './machine.ts';
+import { checkLoad, checkMetadata, parseMessage, type HeartbeatMessage } from './messages.ts';
 import type { HeartbeatOptions } from './options.ts';
 import { LocalIncarnation } from './local-incarnation.ts';
 import type { HeartbeatPeer } from './peer.ts';
@@ -59,13 +58,6 @@ export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {
    */
   readonly members?: Members;
   /**
-   * Whether `suspectOnDisconnect` also applies to a connection that a transport ends on its own timeout, such as
-   * `silenceTimeoutMs`. Pass false to let only the detector judge a peer that is busy, frozen or cut off.
-   *
-   * @defaultValue true: on TCP and WebSockets, such a peer is suspected after about 5 s, even if the detector allows more
-   */
-  readonly suspectOnTransportTimeout?: boolean;
-  /**
    * The name of the transport channel for heartbeats. All peers must use the same name.
    *
    * @defaultValue `'heartbeats'`
@@ -73,30 +65,20 @@ export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {
   readonly channelName?: string;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Receives a log line for each event. @deprecated use `log` */
-  readonly logger?: HeartbeatsLogger;
-}
-
-/** Receives log lines. This is the type of the deprecated option `logger`. */
-export interface HeartbeatsLogger {
-  /** Called when a peer appears, comes back or stops. */
-  info(line: string): void;
-  /** Called when a peer is suspected, this process was paused, or an error occurred. */
-  warn(line: string): void;
 }
 
 const OPTION_KEYS = `gpid intervalMs progressTimeoutMs detector firstHeartbeatMs watchAll maxPeers suspectOnDisconnect
-  suspectOnTransportTimeout pauseToleranceMs transport members channelName clock logger log onError`;
+  pauseToleranceMs transport members channelName clock log onError`;
 
 /** The events of {@link Heartbeats}, with the arguments of their listeners. */
 export interface HeartbeatsEvents {
-  /** A peer's first heartbeat arrived, or a suspected peer sent one without having restarted. */
+  /** A peer's first heartbeat arrived, or a suspected or stopped peer is back. */
   trusted: [peer: PeerTrusted];
   /** A peer may be gone: no heartbeat came for too long, or its connection was lost. */
   suspected: [peer: PeerSuspected];
   /**
-   * A peer restarted its process or its `Heartbeats`, and may have lost its state. Its new incarnation ("run") is
-   * trusted.
+   * A peer restarted its process or its `Heartbeats`, and may have lost its state. If it was suspected or had
+   * stopped, `trusted` follows.
    */
   restarted: [peer: PeerRestarted];
   /** A peer announced that it is stopping. It is not suspected. */
@@ -137,8 +119,7 @@ export interface HeartbeatsStatus extends HeartbeatCounters {
  * a run whose start time is one microsecond later. In a worker thread, a run starts when its instance is created.
  *
  * - While heartbeats wait behind other messages, those messages count as signs of life.
- * - If a transport ends a connection on its own timeout (`silenceTimeoutMs`), the peer is suspected. With
- *   `suspectOnTransportTimeout: false`, the detector decides.
+ * - If a transport ends a connection on its own timeout (`silenceTimeoutMs`), the detector still decides.
  * - Call `report` before `beatTo` if the first heartbeat must carry it. Metadata is limited to 32 entries and 512
  *   characters (`MAX_METADATA_ENTRIES`, `MAX_METADATA_CHARACTERS`).
  * - `watchAll` forgets a dead process after a day, or sooner at `maxPeers`.
@@ -147,11 +128,10 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #clock: Clock;
   readonly #localId: NodeId | undefined;
   readonly #link: HeartbeatLink;
-  readonly #logger: HeartbeatsLogger | undefined;
   readonly #log: Log | undefined;
   readonly #report: Report;
   readonly #machine: HeartbeatMachine;
-  readonly #driver: Driver<LinkMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState>;
+  readonly #driver: Driver<HeartbeatMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState>;
   readonly #stopListening: () => void;
   readonly #group: HeartbeatGroup;
   #malformed = 0;
@@ -169,15 +149,13 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   constructor(options: WithGpidOrText<HeartbeatsOptions>) {
     super();
     checkOptions('options', options, 'an object with a gpid and a transport');
-    const { transport, channelName = 'heartbeats', logger } = options;
+    const { transport, channelName = 'heartbeats' } = options;
     checkOptionKeys('Heartbeats', options, OPTION_KEYS);
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     this.#clock = checkClock(options.clock);
-    this.#logger = logger;
     this.#log = resolveLogOption(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
-    const trustsTransport = checkBoolean('suspectOnTransportTimeout', options.suspectOnTransportTimeout ?? true);
     const members = checkGroupMembers(options.members);
     const fields = parseGpidFields(formatGpid(options.gpid));
     const gpid = { ...fields, startTimeUs: startTimeInThread(fields) };
@@ -187,15 +165,13 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     const state = initialState(options);
     const channel = transport.channel(channelName);
     this.#link = new HeartbeatLink(channel, transport, options);
-    const machine = new LinkedMachine(machineOptions, state, this.#link);
-    this.#machine = machine.inner;
+    this.#machine = new HeartbeatMachine(machineOptions, state, this.#link);
     this.#localId = transport.id;
     this.#driver = new Driver({
-      machine,
+      machine: this.#machine,
       clock: this.#clock,
       send: (to, message) => {
-        if (message.type === 'request' || message.type === 'silence') return this.#link.sendControl(to, message);
-        incarnation.markUsed();
+        if ('run' in message) incarnation.markUsed();
         if (!this.#link.send(to, message)) this.#dropped++;
       },
       store: async () => {}, // the machine has no durable state
@@ -205,10 +181,8 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#stopListening = channel.listen({
       message: (from, message) => this.#receive(from, message),
       peer: (id, up) => this.#driver.input({ type: 'peer', id, up }),
-      // Without `timedOut`, a transport reports its timeout to `peer`.
-      ...(!trustsTransport && {
-        timedOut: (from) => this.#driver.input({ type: 'message', from, message: { type: 'silence' } }),
-      }),
+      // The peer may only be slow, so its detector decides. But a `silence` message may have been lost with the connection.
+      timedOut: (from) => this.#driver.input({ type: 'message', from, message: { type: 'silence' } }),
     });
     this.#driver.start();
     this.#group = new HeartbeatGroup(this, this.#clock, options);
@@ -240,13 +214,13 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   watch(peer: NodeId): void {
     checkNodeId('peer', peer);
     if (peer !== this.#localId) this.#command({ type: 'watch', peer });
-    this.#group.setWatched(peer, true);
+    this.#group.watch(peer);
   }
 
   /** Stops watching a peer, and forgets its state. */
   unwatch(peer: NodeId): void {
     this.#driver.input({ type: 'command', command: { type: 'unwatch', peer } });
-    this.#group.setWatched(peer, false);
+    this.#group.unwatch(peer);
   }
 
   /**
@@ -281,11 +255,27 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   /**
-   * Returns the live members as a source, for `followEndpoints`, `rpcClient` and every other part that takes members. It
-   * lists each watched peer that is neither suspected nor stopped, so a peer is listed before its first heartbeat. It
-   * lists this process if that is in `members` or was passed to `watch`. Weights and zones from `members` are kept.
+   * Resolves when `members` is known, and each watched peer has sent a heartbeat or is suspected. `endpoints()` then
+   * lists every member that is up. Live peers answer at once; a member that is down delays this by `firstHeartbeatMs`.
+   * With `watchAll`, unknown peers get one interval, at most a second, to send a heartbeat.
    *
-   * CRDT replicas and `CausalBroadcast` also get the suspected peers, since they must outlast a brief disconnect.
+   * @throws QuorateError with code `not-ready` after `timeoutMs`, whose message says why; ClosedError; the signal's reason
+   */
+  ready(options?: ReadyOptions): Promise<void> {
+    return this.#group.ready(options);
+  }
+
+  /**
+   * Returns the live members as a source, for `followEndpoints`, `rpcClient` and every other part that takes members. It
+   * lists the trusted peers, and this process if that is in `members` or was passed to `watch`. Weights and zones from
+   * `members` are kept.
+   *
+   * The first list comes when {@link Heartbeats.ready} would resolve. If a member is down, a provisional list comes after
+   * one interval, at most a second, and `isKnown` stays `false` until that member is suspected. A provisional list is
+   * never empty.
+   *
+   * CRDT replicas and `CausalBroadcast` get every watched peer that has not stopped, since they must outlast a brief
+   * disconnect.
    *
    * The source ends when the heartbeats close. O(peers) for each list.
    *
@@ -345,39 +335,34 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     const message = `heartbeats have failed: ${reasonOf(cause)}; fix that and create new Heartbeats`;
     const error = new QuorateError('heartbeats-failed', message, { cause });
     this.#failed = error;
-    this.#logger?.warn(message);
     callListeners(() => this.#log?.('error', 'heartbeats have failed', { error }));
     emitFailure(error, () => [this.emit('failed', error), this.emit('error', error)].includes(true), onError);
   }
 
   #receive(from: NodeId, value: unknown): void {
-    const message = this.#link.parse(value);
+    const message = parseMessage(value);
     if (message === undefined) this.#malformed++;
     else this.#driver.input({ type: 'message', from, message });
   }
 
   #deliver(output: HeartbeatOutput): void {
-    this.#group.changed();
+    if ('peer' in output) this.#group.update(output.peer);
     switch (output.type) {
       case 'trusted':
-        this.#logEvent('info', 'peer trusted', output, `${output.peer} is trusted, run ${output.run}`);
+        this.#logEvent('info', 'peer trusted', output);
         return callListeners(() => this.emit('trusted', output));
-      case 'suspected': {
+      case 'suspected':
         if (this.#isStopping) return;
-        const line = `${output.peer} is suspected (${output.reason}), run ${output.run ?? 'unknown'}`;
-        this.#logEvent('warn', 'peer suspected', output, line);
+        this.#logEvent('warn', 'peer suspected', output);
         return callListeners(() => this.emit('suspected', output));
-      }
-      case 'restarted': {
-        const line = `${output.peer} was restarted as run ${output.run}; its previous run was ${output.previous}`;
-        this.#logEvent('info', 'peer restarted', output, line);
+      case 'restarted':
+        this.#logEvent('info', 'peer restarted', output);
         return callListeners(() => this.emit('restarted', output));
-      }
       case 'stopped':
-        this.#logEvent('info', 'peer stopped', output, `${output.peer} has stopped, run ${output.run}`);
+        this.#logEvent('info', 'peer stopped', output);
         return callListeners(() => this.emit('stopped', output));
       case 'paused':
-        this.#logEvent('warn', 'process paused', output, `this process was paused for ${Math.round(output.ms)} ms`);
+        this.#logEvent('warn', 'process paused', output);
         return callListeners(() => this.emit('paused', output));
       case 'refused':
         return this.#emitError(
@@ -388,14 +373,12 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     }
   }
 
-  #logEvent(level: 'info' | 'warn', event: string, { type: _, ...fields }: HeartbeatOutput, line: string): void {
-    this.#logger?.[level](line);
+  #logEvent(level: 'info' | 'warn', event: string, { type: _, ...fields }: HeartbeatOutput): void {
     callListeners(() => this.#log?.(level, event, fields));
   }
 
   #emitError(error: QuorateError): void {
-    this.#logger?.warn(error.message);
-    if (this.listenerCount('error') === 0 && this.#logger === undefined) this.#report(error);
+    if (this.listenerCount('error') === 0) this.#report(error);
     callListeners(() => this.emit('error', error));
   }
 }

@@ -1,9 +1,9 @@
-/** Sends and parses heartbeat messages on a transport channel, and reads the transport's message counts. */
+/** Sends heartbeat messages on a transport channel, and reads the transport's message counts. */
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.ts';
 import { trySend, type Channel, type DropReason, type Transport } from '../../../base/core/transport.ts';
-import { MAX_SKEW_MS, parseMessage, type Heartbeat, type HeartbeatMessage } from './messages.ts';
-import type { LinkMessage, LinkStatus, ControlMessage } from './signals.ts';
+import type { Heartbeat, HeartbeatMessage } from './messages.ts';
+import type { HeartbeatLinkStatus } from './options.ts';
 
 /** Reading a transport's status is O(peers), so a reading is reused for this long per peer. */
 const STATUS_REUSE_MS_PER_PEER = 0.01;
@@ -19,7 +19,7 @@ const DROPS_BEFORE_ADDRESS_CHECK = 10;
  * `announcesSilence`, the receiver treats any message as proof that the sender is alive. When the sender stops its
  * heartbeats, it must cancel that with a `silence` message.
  */
-export class HeartbeatLink implements LinkStatus {
+export class HeartbeatLink implements HeartbeatLinkStatus {
   readonly #channel: Channel;
   readonly #transport: Partial<Pick<Transport, 'id' | 'status'>>;
   /** The peers that were sent a heartbeat with `announcesSilence`, and no `silence` message since. */
@@ -39,12 +39,19 @@ export class HeartbeatLink implements LinkStatus {
     this.#transport = transport;
   }
 
-  /** Returns `false` if the transport dropped the message. */
+  /** Returns `false` if the transport dropped a heartbeat or a `stopping` message. */
   send(to: NodeId, message: HeartbeatMessage): boolean {
+    if (message.type === 'beat') return this.#sendAndTrack(to, message);
     if (message.type === 'stopping') {
       this.#expectingPeers.delete(to);
       return this.#channel.send(to, message);
     }
+    if (message.type === 'request') this.#channel.send(to, message);
+    else this.#announceSilence(to);
+    return true;
+  }
+
+  #sendAndTrack(to: NodeId, message: Heartbeat): boolean {
     const reason = this.#sendHeartbeat(to, message);
     if (reason === null && message.announcesSilence === true) this.#expectingPeers.add(to);
     if (reason === 'queue-full') this.#countFullQueue(to);
@@ -72,11 +79,7 @@ export class HeartbeatLink implements LinkStatus {
 
   /** Sends a heartbeat, without its metadata if it is too large otherwise, so that a live process is not suspected. */
   #sendHeartbeat(to: NodeId, beat: Heartbeat): DropReason | null {
-    // Compatibility: send a heartbeat that is far behind its schedule as `late-beat`, a type that quorate 0.4.0
-    // ignores. That version would infer the schedule from the late heartbeat, and then reject the following heartbeats
-    // as too early.
-    const isLate = (beat.offsetMs ?? 0) > MAX_SKEW_MS / 2;
-    const reason = trySend(this.#channel, to, isLate ? { ...beat, type: 'late-beat' } : beat);
+    const reason = trySend(this.#channel, to, beat);
     if (reason !== 'too-large') return reason;
     const { metadata, ...smaller } = beat;
     const effect =
@@ -100,27 +103,19 @@ export class HeartbeatLink implements LinkStatus {
     this.#warnOnce(`heartbeat ${kind}`, 'heartbeat-dropped', () => message);
   }
 
-  /** Sends a control message. `silence` is sent only once, and only to a peer that expects more heartbeats. */
-  sendControl(to: NodeId, message: ControlMessage): void {
-    if (message.type === 'request') return void this.#channel.send(to, message);
+  /** Sends `silence` only once, and only to a peer that expects more heartbeats. */
+  #announceSilence(to: NodeId): void {
     this.#dropsInARow.delete(to);
     this.#initialDrops.delete(to);
     if (!this.#expectingPeers.has(to)) return;
     // The peer still expects heartbeats if the message was dropped, unless the connection has ended.
-    const reason = trySend(this.#channel, to, message);
+    const reason = trySend(this.#channel, to, { type: 'silence' });
     if (reason !== 'queue-full' && reason !== 'dropped') this.#expectingPeers.delete(to);
-  }
-
-  /** Parses an untrusted value. */
-  parse(value: unknown): LinkMessage | undefined {
-    const { type } = Object(value) as { readonly type?: unknown };
-    if (type === 'request' || type === 'silence') return { type };
-    return parseMessage(type === 'late-beat' ? { ...(value as object), type: 'beat' } : value);
   }
 
   /** Tells all peers that no more heartbeats will come. */
   close(): void {
-    for (const peer of this.#expectingPeers) this.sendControl(peer, { type: 'silence' });
+    for (const peer of this.#expectingPeers) this.#announceSilence(peer);
   }
 
   get isOrdered(): boolean {

@@ -1,15 +1,28 @@
-import { NOTHING, type Decision, type Effects, type Input, type Machine } from '../../../base/core/machine.ts';
+import {
+  NOTHING,
+  type Decision,
+  type Effects,
+  type Input,
+  type Machine,
+  type Outgoing,
+} from '../../../base/core/machine.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import type { WithGpidOrText } from '../../../base/id/gpid.ts';
 import { readTime } from '../times.ts';
 import type { HeartbeatCommand, HeartbeatOutput } from './commands.ts';
 import type { HeartbeatMessage } from './messages.ts';
 import { Monitor } from './monitor.ts';
-import { resolveOptions, type HeartbeatOptions, type ResolvedHeartbeatOptions } from './options.ts';
+import {
+  resolveOptions,
+  type HeartbeatLinkStatus,
+  type HeartbeatOptions,
+  type ResolvedHeartbeatOptions,
+} from './options.ts';
 import { statusOf, type HeartbeatPeer } from './peer.ts';
 import { Sender } from './sender.ts';
-import type { MachineLink } from './signals.ts';
 import { withInfinities, type HeartbeatCounters, type HeartbeatState } from './state.ts';
+
+const UNORDERED_LINK: HeartbeatLinkStatus = { isOrdered: false, receivedFrom: () => 0 };
 
 /**
  * A state machine that sends heartbeats to peers and watches theirs. The host decides which peers to send to and which
@@ -19,8 +32,7 @@ import { withInfinities, type HeartbeatCounters, type HeartbeatState } from './s
  * suspected only after all received messages are processed, and never for heartbeats missed while this process was
  * paused.
  *
- * On its own, it sends only scheduled heartbeats. `Heartbeats` adds the immediate first heartbeat, and allows for busy
- * links.
+ * A new or reconnected peer gets a heartbeat at once, and a newly watched peer is asked for one.
  *
  * Receiving a heartbeat is O(1). Sending a round is O(peers sent to).
  *
@@ -42,18 +54,26 @@ export class HeartbeatMachine implements Machine<
   #tickAt: number;
   #now = -Infinity;
   #outputs: Decision<HeartbeatOutput>[] = [];
+  /** The requests for heartbeats and the announcements of silence that the next `take` returns. */
+  #controlMessages: Outgoing<HeartbeatMessage>[] = [];
 
-  /** @throws InvalidOptionError */
-  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState);
-  /** @internal */
-  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState, link: MachineLink);
-  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState, link?: MachineLink) {
+  /**
+   * @param link - pass it if heartbeats share ordered connections with other messages
+   * @throws InvalidOptionError
+   */
+  constructor(
+    options: WithGpidOrText<HeartbeatOptions>,
+    state: HeartbeatState,
+    link: HeartbeatLinkStatus = UNORDERED_LINK,
+  ) {
     this.#options = resolveOptions(options);
     state = withInfinities(state);
     const emit = (output: HeartbeatOutput): void => void this.#outputs.push({ output, after: 0 });
+    const send = (to: NodeId, type: 'request' | 'silence'): void =>
+      void this.#controlMessages.push({ to, message: { type }, after: 0 });
     const counters = (this.#counters = { ...state.counters });
-    this.#sender = new Sender(this.#options, { ...state, counters }, emit, link);
-    this.#monitor = new Monitor(this.#options, { ...state, counters }, emit, link);
+    this.#sender = new Sender(this.#options, { ...state, counters }, { emit, send, link });
+    this.#monitor = new Monitor(this.#options, { ...state, counters }, { emit, send, link });
     this.#startedAt = state.startedAt;
     this.#tickAt = state.tickAt;
   }
@@ -63,9 +83,8 @@ export class HeartbeatMachine implements Machine<
   }
 
   step(input: Input<HeartbeatMessage, HeartbeatCommand>, now: number): void {
-    now = readTime('now', now);
-    this.#advanceTo(now);
-    if (input.type === 'message') this.#monitor.receive(input.from, input.message, now);
+    this.#advanceTo(readTime('now', now));
+    if (input.type === 'message') this.#receive(input.from, input.message, now);
     else if (input.type === 'command') this.#command(input.command, now);
     else if (input.type === 'peer' && input.up) this.#onConnected(input.id);
     else if (input.type === 'peer') this.#monitor.disconnected(input.id, now);
@@ -78,7 +97,12 @@ export class HeartbeatMachine implements Machine<
   take(): Effects<HeartbeatMessage, HeartbeatOutput, never> {
     this.#monitor.expire(this.#now);
     const sequence = this.#sequenceAt(this.#now);
-    const messages = this.#sender.take(this.#now, sequence, this.#dueAt(sequence));
+    let messages = this.#sender.take(this.#now, sequence, this.#dueAt(sequence));
+    if (this.#controlMessages.length > 0) {
+      // If heartbeats stopped and resumed in the same turn, the heartbeat must arrive after `silence` to override it.
+      messages = this.#controlMessages.concat(messages);
+      this.#controlMessages = [];
+    }
     const outputs = this.#outputs;
     if (messages.length + outputs.length === 0) return NOTHING;
     this.#outputs = [];
@@ -118,9 +142,10 @@ export class HeartbeatMachine implements Machine<
     this.#sender.progress(now);
   }
 
-  /** Handles a peer's announcement that it has stopped sending heartbeats to this process. @internal */
-  recordSilence(peer: NodeId): void {
-    this.#monitor.recordSilence(peer);
+  #receive(from: NodeId, message: HeartbeatMessage, now: number): void {
+    if (message.type === 'request') this.#onConnected(from);
+    else if (message.type === 'silence') this.#monitor.recordSilence(from);
+    else this.#monitor.receive(from, message, now);
   }
 
   #onConnected(peer: NodeId): void {

@@ -5,8 +5,14 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
 
-/** A message from a process to its monitors. @group Machine */
-export type HeartbeatMessage = Heartbeat | Stopping;
+/** A message between a process and its monitors. @group Machine */
+export type HeartbeatMessage =
+  | Heartbeat
+  | Stopping
+  /** Asks for a heartbeat, because the next scheduled one may be hours away. */
+  | { readonly type: 'request' }
+  /** Announces that the sender has stopped sending heartbeats to this peer. */
+  | { readonly type: 'silence' };
 
 /** A heartbeat, which shows that this run of the sender is alive. @group Machine */
 export interface Heartbeat {
@@ -78,8 +84,10 @@ type Fields = Readonly<Record<string, unknown>>;
 export function parseMessage(value: unknown): HeartbeatMessage | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   const { type, run } = value as Fields;
+  if (type === 'request' || type === 'silence') return { type };
   if (typeof run !== 'string' || run.length === 0 || run.length > MAX_RUN_LENGTH) return undefined;
-  if (type === 'beat') return parseBeat(run, value as Fields);
+  // Previous release: 1.1.0 sends a heartbeat that is far behind its schedule as `late-beat`.
+  if (type === 'beat' || type === 'late-beat') return parseBeat(run, value as Fields);
   return type === 'stopping' ? { type, run } : undefined;
 }
 

@@ -4,12 +4,11 @@
  */
 import { LinkedMap } from '../../../base/collections/linked-map.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import type { HeartbeatOutput, SuspicionReason } from './commands.ts';
+import type { MachineContext, SuspicionReason } from './commands.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
-import type { Heartbeat, HeartbeatMessage } from './messages.ts';
+import type { Heartbeat, Stopping } from './messages.ts';
 import type { ResolvedHeartbeatOptions } from './options.ts';
 import { classifyIncarnation, Peer, startTimeOf } from './peer.ts';
-import type { MachineLink } from './signals.ts';
 import type { HeartbeatCounters, HeartbeatState, PeerCondition, PeerState } from './state.ts';
 
 /**
@@ -44,7 +43,7 @@ const GUEST_RETENTION_MS = 86_400_000;
 export class Monitor {
   readonly #options: ResolvedHeartbeatOptions;
   readonly #counters: HeartbeatCounters;
-  readonly #emit: (output: HeartbeatOutput) => void;
+  readonly #context: MachineContext;
   /**
    * All watched peers. A guest is moved to the end when it is suspected or stops, so that a restored monitor can
    * rebuild the order of `#departedGuests`.
@@ -52,7 +51,6 @@ export class Monitor {
   readonly #peers = new Map<NodeId, Peer>();
   /** Guests that are suspected or stopped, in eviction order: oldest first. */
   readonly #departedGuests = new LinkedMap<NodeId, Peer>();
-  readonly #link: MachineLink | undefined;
   #tickMs: number;
   #queue: DeadlineQueue;
   /** The peers by their index in the deadline queue. */
@@ -71,16 +69,10 @@ export class Monitor {
    */
   shortPauseMs = 0;
 
-  constructor(
-    options: ResolvedHeartbeatOptions,
-    state: HeartbeatState,
-    emit: (output: HeartbeatOutput) => void,
-    link?: MachineLink,
-  ) {
-    this.#link = link;
+  constructor(options: ResolvedHeartbeatOptions, state: HeartbeatState, context: MachineContext) {
     this.#options = options;
     this.#counters = state.counters;
-    this.#emit = emit;
+    this.#context = context;
     this.graceUntil = state.graceUntil;
     this.hasReportedFull = state.full ?? false;
     this.#tickMs = Math.ceil(options.intervalMs / TICKS_PER_INTERVAL);
@@ -117,6 +109,7 @@ export class Monitor {
       this.#departedGuests.delete(id);
     } else if (this.#ensureCapacity()) {
       this.#add(id, false, now);
+      this.#context.send(id, 'request');
     } else {
       this.#refuse(id);
     }
@@ -133,7 +126,7 @@ export class Monitor {
     this.hasReportedFull = false;
   }
 
-  receive(from: NodeId, message: HeartbeatMessage, now: number): void {
+  receive(from: NodeId, message: Heartbeat | Stopping, now: number): void {
     const peer = this.#peers.get(from) ?? this.#admitGuest(from, message, now);
     if (peer === undefined) return;
     peer.announcesSilence = false; // a rejected message must not count as a sign of life
@@ -193,7 +186,7 @@ export class Monitor {
       this.#allowForShortPause(peer, now);
       this.#allowForBusyLink(peer, now);
       const { deadline } = peer;
-      if (peer.condition === 'awaited' && deadline > now) this.#link?.queueControl(peer.id, { type: 'request' });
+      if (peer.condition === 'awaited' && deadline > now) this.#context.send(peer.id, 'request');
       if (deadline <= now) late.push({ peer, deadline });
       else this.#scheduleCheck(peer, deadline, now);
     }
@@ -210,11 +203,10 @@ export class Monitor {
 
   /** Restarts a peer's timeout if other messages have arrived from it since its heartbeat became overdue. */
   #allowForBusyLink(peer: Peer, now: number): void {
-    if (this.#link === undefined || !peer.announcesSilence || !peer.trusted || now < overdueAt(peer, peer.deadline))
-      return;
+    if (!peer.announcesSilence || !peer.trusted || now < overdueAt(peer, peer.deadline)) return;
     if (now - peer.lastHeartbeatAt > Math.max(MAX_BUSY_MS, MAX_BUSY_INTERVALS * peer.intervalMs)) return;
     const before = peer.messageCount;
-    peer.messageCount = this.#link.status.receivedFrom(peer.id, now);
+    peer.messageCount = this.#context.link.receivedFrom(peer.id, now);
     if (before === null || peer.messageCount <= before) return;
     peer.detector!.expectFrom(now);
     peer.silentFrom = -Infinity;
@@ -231,7 +223,7 @@ export class Monitor {
     this.#queue = queue;
   }
 
-  #admitGuest(id: NodeId, message: HeartbeatMessage, now: number): Peer | undefined {
+  #admitGuest(id: NodeId, message: Heartbeat | Stopping, now: number): Peer | undefined {
     if (!this.#options.watchAll || message.type !== 'beat') this.#counters.unwatched++;
     else if (startTimeOf(message.run) === null) this.#counters.badRuns++;
     else if (this.#ensureCapacity()) return this.#add(id, true, now);
@@ -251,7 +243,7 @@ export class Monitor {
   #refuse(id: NodeId): void {
     this.hasReportedFull = true;
     this.#counters.refused++;
-    this.#emit({ type: 'refused', peer: id, limit: this.#options.maxPeers });
+    this.#context.emit({ type: 'refused', peer: id, limit: this.#options.maxPeers });
   }
 
   #add(id: NodeId, guest: boolean, now: number): Peer {
@@ -291,15 +283,13 @@ export class Monitor {
     this.#register(peer);
   }
 
-  /** Starts tracking a new incarnation of a peer, or revives one that was presumed dead. */
+  /** Starts tracking a new incarnation of a peer, or revives one that was presumed dead. A peer that was down stays down until its heartbeat is handled. */
   #startIncarnation(peer: Peer, run: string, now: number): void {
     const previous = peer.run;
     const isRestart = previous !== null && previous !== run;
     if (isRestart) peer.retire(now, startTimeOf(run)! > startTimeOf(previous)!);
     peer.startIncarnation(run);
-    if (!isRestart) return;
-    this.#setCondition(peer, 'trusted', null, now);
-    this.#emit({ type: 'restarted', peer: peer.id, run, previous });
+    if (isRestart) this.#context.emit({ type: 'restarted', peer: peer.id, run, previous });
   }
 
   #onHeartbeat(peer: Peer, beat: Heartbeat, now: number): void {
@@ -321,7 +311,7 @@ export class Monitor {
     if (!peer.trusted) {
       if (deadline <= now) return; // this heartbeat is so late that the next one is already overdue
       this.#setCondition(peer, 'trusted', null, now);
-      this.#emit({ type: 'trusted', peer: peer.id, run: beat.run });
+      this.#context.emit({ type: 'trusted', peer: peer.id, run: beat.run });
     }
     this.#scheduleCheck(peer, deadline, now);
   }
@@ -330,13 +320,13 @@ export class Monitor {
     peer.retire(now, true);
     this.#setCondition(peer, 'stopped', null, now);
     this.#queue.set(peer.index, Infinity);
-    this.#emit({ type: 'stopped', peer: peer.id, run });
+    this.#context.emit({ type: 'stopped', peer: peer.id, run });
   }
 
   #suspect(peer: Peer, reason: SuspicionReason, now: number): void {
     this.#setCondition(peer, 'suspected', reason, now);
     this.#queue.set(peer.index, Infinity);
-    this.#emit({ type: 'suspected', peer: peer.id, run: peer.run, reason });
+    this.#context.emit({ type: 'suspected', peer: peer.id, run: peer.run, reason });
   }
 
   /**
@@ -356,7 +346,7 @@ export class Monitor {
    */
   #earlyCheckAt(peer: Peer, deadline: number, now: number): number {
     const { firstHeartbeatMs, intervalMs } = this.#options;
-    if (!peer.trusted) return this.#link === undefined ? Infinity : now + firstHeartbeatMs / CHECKS_WHILE_AWAITED;
+    if (!peer.trusted) return now + firstHeartbeatMs / CHECKS_WHILE_AWAITED;
     if (!peer.announcesSilence && peer.intervalMs >= intervalMs) return Infinity;
     const at = overdueAt(peer, deadline);
     return at > now ? at : now + peer.intervalMs;

@@ -37,7 +37,7 @@ export interface HeartbeatOptions {
   readonly detector?: (peer: NodeId, intervalMs: number) => FailureDetector;
   /**
    * How long to wait for a newly watched peer's first heartbeat before suspecting it, in milliseconds. Meanwhile,
-   * `Heartbeats` asks the peer for one, so this may be shorter than the peer's interval.
+   * the peer is asked for one, so this may be shorter than the peer's interval.
    *
    * @defaultValue 10000, or ten intervals if that is longer. This gives the peer time to start and to connect
    */
@@ -56,7 +56,8 @@ export interface HeartbeatOptions {
    */
   readonly maxPeers?: number;
   /**
-   * Whether to suspect a trusted peer as soon as its connection is lost. Its next heartbeat clears the suspicion.
+   * Whether to suspect a trusted peer as soon as its connection is lost. Its next heartbeat clears the suspicion. A
+   * connection that a transport ends on its own timeout does not count: the detector judges a silent peer.
    *
    * @defaultValue `true`: a live process rarely loses a connection, and a killed process's connections are closed
    */
@@ -69,6 +70,19 @@ export interface HeartbeatOptions {
    * more than that interval, without a `paused` event
    */
   readonly pauseToleranceMs?: number;
+}
+
+/**
+ * What a host tells its `HeartbeatMachine` about the transport. On a busy connection, heartbeats wait behind other
+ * messages, so the machine counts those messages as signs of life.
+ *
+ * @group Machine
+ */
+export interface HeartbeatLinkStatus {
+  /** Whether the transport delivers messages in order, so that other messages can delay a heartbeat. */
+  readonly isOrdered: boolean;
+  /** The number of messages received from a peer on all channels; 0 if the transport does not count them. */
+  receivedFrom(peer: NodeId, now: number): number;
 }
 
 /** {@link HeartbeatOptions}, validated and with defaults applied. */

@@ -7,7 +7,7 @@ import type { NodeId } from '../../../base/core/node-id.ts';
 import { parseGpidFields } from '../../../base/id/gpid.ts';
 import type { FailureDetector } from '../failure-detector.ts';
 import type { SuspicionReason } from './commands.ts';
-import { MAX_SKEW_MS, type Heartbeat, type HeartbeatMessage, type HeartbeatMetadata } from './messages.ts';
+import { MAX_SKEW_MS, type Heartbeat, type HeartbeatMetadata, type Stopping } from './messages.ts';
 import type { PeerCondition, PeerState, RetiredRun } from './state.ts';
 
 /** How many previous incarnations are remembered, to recognise their late messages. */
@@ -72,7 +72,7 @@ export class Peer {
     this.awaitedUntil = awaitedUntil;
   }
 
-  /** Restores a peer from a saved state. Compatibility: some fields are saved under older names. */
+  /** Restores a peer from a saved state. Stored format: some fields have other names there, and some may be absent. */
   static from(state: PeerState, index: number, detector: FailureDetector | null): Peer {
     const { id, awaitedUntil, origin, heardAt, goneAt, disturbed, lookAt: _lookAt, detector: saved, ...rest } = state;
     const peer = Object.assign(new Peer(id, index, awaitedUntil), rest);
@@ -299,7 +299,7 @@ type IncarnationVerdict = 'current' | 'begins' | 'badRuns' | 'older' | 'retired'
 /** Classifies a message by comparing its incarnation with the known incarnations of its sender. */
 export function classifyIncarnation(
   peer: Pick<Peer, 'condition' | 'run' | 'retired'>,
-  message: Pick<HeartbeatMessage, 'type' | 'run'> & { readonly sequence?: number },
+  message: Pick<Heartbeat | Stopping, 'type' | 'run'> & { readonly sequence?: number },
 ): IncarnationVerdict {
   const { run } = message;
   if (run === peer.run && peer.condition !== 'stopped') return 'current';

@@ -1,6 +1,6 @@
 import type { Outgoing } from '../../../base/core/machine.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import type { HeartbeatOutput, HeartbeatReport } from './commands.ts';
+import type { HeartbeatReport, MachineContext } from './commands.ts';
 import {
   checkLoad,
   checkMetadata,
@@ -10,7 +10,6 @@ import {
   type HeartbeatMetadata,
 } from './messages.ts';
 import type { ResolvedHeartbeatOptions } from './options.ts';
-import type { MachineLink } from './signals.ts';
 import type { HeartbeatCounters, HeartbeatState } from './state.ts';
 
 /**
@@ -21,9 +20,8 @@ import type { HeartbeatCounters, HeartbeatState } from './state.ts';
 export class Sender {
   readonly #options: ResolvedHeartbeatOptions;
   readonly #counters: HeartbeatCounters;
-  readonly #emit: (output: HeartbeatOutput) => void;
+  readonly #context: MachineContext;
   readonly #targets: Set<NodeId>;
-  readonly #link: MachineLink | undefined;
   /** The new or reconnected peers that get a heartbeat without waiting for the schedule. */
   readonly #immediateRecipients = new Set<NodeId>();
   #progressAt: number;
@@ -35,16 +33,10 @@ export class Sender {
   /** The peers that must still get the `stopping` message. */
   #stopRecipients: NodeId[] = [];
 
-  constructor(
-    options: ResolvedHeartbeatOptions,
-    state: HeartbeatState,
-    emit: (output: HeartbeatOutput) => void,
-    link?: MachineLink,
-  ) {
-    this.#link = link;
+  constructor(options: ResolvedHeartbeatOptions, state: HeartbeatState, context: MachineContext) {
     this.#options = options;
     this.#counters = state.counters;
-    this.#emit = emit;
+    this.#context = context;
     this.#targets = new Set(state.targets);
     this.#progressAt = state.progressAt;
     this.#load = state.load;
@@ -74,19 +66,19 @@ export class Sender {
       this.sendAtOnce(peer);
     } else {
       this.#counters.refused++;
-      this.#emit({ type: 'refused', peer, limit: this.#options.maxPeers });
+      this.#context.emit({ type: 'refused', peer, limit: this.#options.maxPeers });
     }
   }
 
   /** Queues a heartbeat outside the schedule, if the peer receives heartbeats. */
   sendAtOnce(peer: NodeId): void {
-    if (this.#link !== undefined && this.#targets.has(peer)) this.#immediateRecipients.add(peer);
+    if (this.#targets.has(peer)) this.#immediateRecipients.add(peer);
   }
 
   stopSendingTo(peer: NodeId): void {
     this.#targets.delete(peer);
     this.#immediateRecipients.delete(peer);
-    this.#link?.queueControl(peer, { type: 'silence' });
+    this.#context.send(peer, 'silence');
   }
 
   /** Sets the load and metadata that later heartbeats carry. @throws InvalidOptionError */
@@ -105,7 +97,7 @@ export class Sender {
     this.#immediateRecipients.clear();
     this.#hasStopped = true;
     this.#pendingBeat = null;
-    this.#emit({ type: 'left' });
+    this.#context.emit({ type: 'left' });
   }
 
   /** Queues a heartbeat. If several became due during a pause, only the last is sent. */
@@ -115,7 +107,7 @@ export class Sender {
       this.#pendingBeat = { sequence, sentAt: now };
     } else {
       this.#counters.withheld++;
-      for (const peer of this.#targets) this.#link?.queueControl(peer, { type: 'silence' });
+      if (this.#context.link.isOrdered) for (const peer of this.#targets) this.#context.send(peer, 'silence');
     }
   }
 
@@ -156,7 +148,7 @@ export class Sender {
       this.#load ?? undefined,
       this.#metadata ?? undefined,
     );
-    if (this.#link?.status.isOrdered === true) beat.announcesSilence = true;
+    if (this.#context.link.isOrdered) beat.announcesSilence = true;
     return beat;
   }
 }

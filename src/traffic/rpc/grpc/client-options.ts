@@ -11,7 +11,7 @@ import { checkGrpcTls, type GrpcTlsOptions } from './tls.ts';
 /** Options of {@link grpcClient}. Options shared with `rpcClient` have the same meaning. */
 export interface GrpcClientOptions extends Omit<
   RpcClientOptions,
-  'transport' | 'servers' | 'loopback' | 'maxCalls' | 'codecs' | 'onError'
+  'transport' | 'servers' | 'maxCalls' | 'codecs' | 'onError'
 > {
   /** Addresses as `host:port`: a list, a record of them by name, or a source such as `dnsEndpoints` or a registry. */
   readonly servers: Iterable<string> | Readonly<Record<string, string>> | MemberSource;

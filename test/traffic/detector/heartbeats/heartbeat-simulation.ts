@@ -238,7 +238,7 @@ class HeartbeatCluster implements SimulatedProtocol<
   #onTrace({ at, node, what }: TraceEvent): void {
     if (what.type !== 'message' || !this.#started) return;
     const { from, message } = what as unknown as { from: NodeId; message: HeartbeatMessage };
-    if (message.type === 'stopping') return;
+    if (message.type !== 'beat') return;
     const { heard } = this.simulation.nodes.get(node)!.application;
     const { sequence, run } = message;
     if (sequence > (heard.get(`${from} ${run}`)?.sequence ?? -1)) heard.set(`${from} ${run}`, { at, sequence });

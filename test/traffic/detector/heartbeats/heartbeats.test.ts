@@ -21,8 +21,6 @@ interface Member {
   readonly transport: Transport;
   /** Every event, oldest first. `takeEvents` empties the list. */
   readonly heard: RecordedEvent[];
-  /** The logged lines. */
-  readonly lines: string[];
 }
 
 /** Processes on one network and one virtual clock. */
@@ -34,17 +32,12 @@ class Processes {
   start(id: NodeId, run = 1, options: Partial<HeartbeatsOptions> = {}): Member {
     const transport = this.network.transport(id);
     const gpid = gpidOf(id.charCodeAt(0) - 'a'.charCodeAt(0) + 1, run);
-    const lines: string[] = [];
-    const logger = {
-      info: (line: string) => void lines.push(line),
-      warn: (line: string) => void lines.push(`! ${line}`),
-    };
-    const heartbeats = new Heartbeats({ gpid, transport, clock: this.timers, logger, ...options });
+    const heartbeats = new Heartbeats({ gpid, transport, clock: this.timers, ...options });
     const heard: RecordedEvent[] = [];
     const names: (keyof HeartbeatsEvents)[] = ['trusted', 'suspected', 'restarted', 'stopped', 'paused', 'error'];
     for (const name of names) heartbeats.on(name, (value: unknown) => heard.push([name, value]));
     onTestFinished(() => heartbeats.close());
-    return { heartbeats, transport, heard, lines };
+    return { heartbeats, transport, heard };
   }
 
   run(ms: number): Promise<void> {
@@ -80,7 +73,7 @@ describe('Heartbeats over a transport', () => {
     expect(peer).toMatchObject({ id: 'b', condition: 'trusted', run: runOf(2, 1), load: 0.5, metadata: { zone: 'x' } });
     expect(peer).toMatchObject({ lost: 0, heartbeats: 62, lastSequence: 61, intervalMs: 1000, threshold: 1 });
     expect(a.heartbeats.peer('x')).toBeUndefined();
-    expect(a.heartbeats.status()).toMatchObject({ sent: 61, received: 62, malformed: 0, dropped: 0, pauses: 0 });
+    expect(a.heartbeats.status()).toMatchObject({ sent: 62, received: 63, malformed: 0, dropped: 0, pauses: 0 });
   });
 
   it('suspects a disconnected peer immediately, and a silent peer after its timeout', async () => {
@@ -114,6 +107,7 @@ describe('Heartbeats over a transport', () => {
     expect(a.heard).toMatchObject([
       ['suspected', { peer: 'b', reason: 'disconnected' }],
       ['restarted', { peer: 'b', run: runOf(2, 2), previous: runOf(2, 1) }],
+      ['trusted', { peer: 'b', run: runOf(2, 2) }],
     ]);
   });
 
@@ -226,25 +220,10 @@ describe('Heartbeats over a transport', () => {
     expect(b.heard).toEqual([]);
   });
 
-  it('logs a readable line that names the peer for each event', async () => {
-    const { processes, a, b } = await pair({ maxPeers: 1 });
+  it('emits `error` for a peer beyond `maxPeers`', async () => {
+    const { processes, a } = await pair({ maxPeers: 1 });
     a.heartbeats.watch('c');
-    processes.network.disconnect('a', 'b');
     await processes.run(1);
-    await b.transport.close();
-    const again = processes.start('b', 2);
-    processes.network.connect('a', 'b');
-    again.heartbeats.beatTo('a');
-    await processes.run(1500);
-    void again.heartbeats.stop();
-    await processes.run(1500);
-    expect(a.lines).toEqual([
-      `b is trusted, run ${runOf(2, 1)}`,
-      '! cannot add c: the number of heartbeat peers reached its limit of 1; try again later',
-      `! b is suspected (disconnected), run ${runOf(2, 1)}`,
-      `b was restarted as run ${runOf(2, 2)}; its previous run was ${runOf(2, 1)}`,
-      `b has stopped, run ${runOf(2, 2)}`,
-    ]);
     expect(a.heard.find(([name]) => name === 'error')![1]).toMatchObject({ code: 'overloaded' });
   });
 });
@@ -308,7 +287,6 @@ describe('the Heartbeats lifecycle', () => {
     a.heartbeats.watch('c');
     await processes.run(2000);
     expect(a.heard).toMatchObject([['error', { code: 'heartbeats-failed', cause: { message: 'no detector for c' } }]]);
-    expect(a.lines.at(-1)).toBe('! heartbeats have failed: no detector for c; fix that and create new Heartbeats');
     expect(() => a.heartbeats.watch('d')).toThrow('closed');
   });
 

@@ -29,6 +29,7 @@ describe('parsing untrusted heartbeat messages', () => {
       const message = parseMessage(value);
       if (message === undefined) return;
       expect(parseMessage(structuredClone(message))).toEqual(message);
+      if (!('run' in message)) return;
       expect(message.run.length).toBeLessThan(100);
       if (message.type === 'stopping') return;
       expect(message.sequence * message.intervalMs).toBeLessThan(2 ** 46);

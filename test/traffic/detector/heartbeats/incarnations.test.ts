@@ -13,20 +13,27 @@ function monitorTrusting(run = second): MachineRun {
 }
 
 describe('a restarted peer', () => {
-  it('is reported as `restarted`, not as `trusted`', () => {
+  it('is reported only as `restarted` if it was trusted', () => {
     const run = monitorTrusting();
     run.beat('b', { run: third, sequence: 0 });
     expect(run.takeOutputs()).toEqual([[10_000, { type: 'restarted', peer: 'b', run: third, previous: second }]]);
     expect(run.peer('b')).toMatchObject({ condition: 'trusted', run: third, heartbeats: 1, lastSequence: 0, lost: 0 });
   });
 
-  it('is reported as `restarted` after being suspected for a disconnect or for silence', () => {
+  it('is reported as `restarted` and `trusted` after being suspected for a disconnect or for silence', () => {
     const run = monitorTrusting();
     run.step({ type: 'peer', id: 'b', up: false });
     run.beat('b', { run: third });
     run.run(10_000);
     run.beat('b', { run: runOf(2, 4) });
-    expect(run.takeEvents()).toEqual(['suspected b', 'restarted b', 'suspected b', 'restarted b']);
+    expect(run.takeEvents()).toEqual([
+      'suspected b',
+      'restarted b',
+      'trusted b',
+      'suspected b',
+      'restarted b',
+      'trusted b',
+    ]);
   });
 
   it('is reported as restarted at another address', () => {
@@ -105,6 +112,7 @@ describe('an incarnation with an earlier start time', () => {
     run.beat('b', { run: first });
     expect(run.takeOutputs().slice(1)).toEqual([
       [16_000, { type: 'restarted', peer: 'b', run: first, previous: second }],
+      [16_000, { type: 'trusted', peer: 'b', run: first }],
     ]);
     run.beat('b', { run: second }); // late
     expect(run.takeEvents()).toEqual([]);
@@ -115,7 +123,7 @@ describe('an incarnation with an earlier start time', () => {
     const run = monitorTrusting(second);
     run.step({ type: 'message', from: 'b', message: { type: 'stopping', run: second } });
     run.beat('b', { run: first });
-    expect(run.takeEvents()).toEqual(['stopped b', 'restarted b']);
+    expect(run.takeEvents()).toEqual(['stopped b', 'restarted b', 'trusted b']);
   });
 
   it('an equal start time is treated like an earlier start time', () => {
@@ -125,7 +133,7 @@ describe('an incarnation with an earlier start time', () => {
     expect(run.takeEvents()).toEqual([]);
     run.step({ type: 'peer', id: 'b', up: false });
     run.beat('b', { run: twin });
-    expect(run.takeEvents()).toEqual(['suspected b', 'restarted b']);
+    expect(run.takeEvents()).toEqual(['suspected b', 'restarted b', 'trusted b']);
   });
 });
 
@@ -134,7 +142,7 @@ describe('a retired incarnation', () => {
     const run = monitorTrusting(second);
     run.beat('b', { run: runOf(2, 9), sequence: 0 }); // one heartbeat, by mistake
     for (let beats = 0; beats < 120; beats++) run.runWith(['b'], 1000, { run: second });
-    expect(run.takeEvents()).toEqual(['restarted b', 'suspected b', 'restarted b']);
+    expect(run.takeEvents()).toEqual(['restarted b', 'suspected b', 'restarted b', 'trusted b']);
     expect(run.peer('b')).toMatchObject({ condition: 'trusted', run: second });
     expect(run.machine.counters().retired).toBeGreaterThan(55);
     expect(run.machine.counters().retired).toBeLessThan(75);
@@ -145,7 +153,14 @@ describe('a retired incarnation', () => {
     run.step({ type: 'peer', id: 'b', up: false });
     run.beat('b', { run: first });
     run.runWith(['b'], 6000, { run: second });
-    expect(run.takeEvents()).toEqual(['suspected b', 'restarted b', 'suspected b', 'restarted b']);
+    expect(run.takeEvents()).toEqual([
+      'suspected b',
+      'restarted b',
+      'trusted b',
+      'suspected b',
+      'restarted b',
+      'trusted b',
+    ]);
     expect(run.peer('b')).toMatchObject({ condition: 'trusted', run: second });
   });
 
@@ -156,9 +171,9 @@ describe('a retired incarnation', () => {
     run.beat('b', { run: first });
     run.step({ type: 'peer', id: 'b', up: false });
     run.beat('b', { run: second });
-    expect(run.takeEvents()).toEqual(['restarted b', 'suspected b', 'restarted b', 'suspected b']);
+    expect(run.takeEvents()).toEqual(['restarted b', 'suspected b', 'restarted b', 'trusted b', 'suspected b']);
     run.beat('b', { run: third });
-    expect(run.takeEvents()).toEqual(['restarted b']);
+    expect(run.takeEvents()).toEqual(['restarted b', 'trusted b']);
   });
 
   it('stays retired while its successor sends heartbeats', () => {

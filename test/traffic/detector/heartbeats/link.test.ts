@@ -10,7 +10,7 @@ import { VirtualWire } from '../../../io/transport/virtual-wire.ts';
 import { gpidOf } from './any-message.ts';
 
 describe('the heartbeat link', () => {
-  it('sends nothing on closing that a monitor of 0.4.0 would take for a heartbeat', async () => {
+  it('announces its silence when it closes', async () => {
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ clock, latencyMs: 1 });
     const types: unknown[] = [];
@@ -22,7 +22,7 @@ describe('the heartbeat link', () => {
     expect(types.splice(0)).toContain('beat');
     await sender.close();
     await clock.run(10);
-    expect(types).toEqual([undefined]);
+    expect(types).toEqual(['silence']);
   });
 });
 

@@ -159,7 +159,7 @@ describe('a monitor', () => {
     expect(run.machine.counters().stale).toBe(2);
     expect(run.peer('b')).toMatchObject({ condition: 'stopped', reason: null, suspicion: 0, threshold: null });
     run.beat('b', { run: runOf(2, 2) });
-    expect(run.takeEvents()).toEqual(['restarted b']);
+    expect(run.takeEvents()).toEqual(['restarted b', 'trusted b']);
   });
 
   it('marks a peer as stopped even if the stop message is its first message', () => {

@@ -179,7 +179,7 @@ describe('a paused monitor', () => {
       { type: 'message', from: 'c', message: { type: 'stopping', run: runOf(2, 1) } },
       run.arrival('d'),
     );
-    expect(run.takeEvents()).toEqual(['paused', 'restarted b', 'stopped c', 'trusted d']);
+    expect(run.takeEvents()).toEqual(['paused', 'restarted b', 'trusted b', 'stopped c', 'trusted d']);
     // The timing of a buffered first heartbeat must not be used to reject later sequence numbers.
     run.run(1500);
     run.beat('b', { run: runOf(2, 2), sequence: 500 });

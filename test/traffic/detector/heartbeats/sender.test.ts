@@ -1,21 +1,20 @@
 import { describe, expect, it } from 'vitest';
-import {
-  MAX_METADATA_CHARACTERS,
-  MAX_METADATA_ENTRIES,
-  type Heartbeat,
-} from '../../../../src/entries/detector/heartbeats.ts';
+import { MAX_METADATA_CHARACTERS, MAX_METADATA_ENTRIES } from '../../../../src/entries/detector/heartbeats.ts';
 import { runOf } from './any-message.ts';
 import { MachineRun } from './machine-run.ts';
 
 const RUN = runOf(1, 1);
 
+/** Starts heartbeats to the peers, and forgets the immediate first ones. */
 function beatingTo(...peers: readonly string[]): MachineRun {
   const run = new MachineRun({}, 500);
   run.command(...peers.map((peer) => ({ type: 'beatTo', peer }) as const));
+  run.sent = [];
   return run;
 }
 
-const sequences = (run: MachineRun): number[] => run.sent.map(({ message }) => (message as Heartbeat).sequence);
+const sequences = (run: MachineRun): number[] =>
+  run.sent.flatMap(({ message }) => (message.type === 'beat' ? message.sequence : []));
 
 describe('a heartbeat sender', () => {
   it('sends a numbered heartbeat at each whole interval after its start', () => {
@@ -37,7 +36,7 @@ describe('a heartbeat sender', () => {
     expect(run.sent.map(({ to }) => to)).toEqual(['b', 'c', 'd', 'b', 'c', 'd']);
     const [one, two, three] = run.sent.map(({ message }) => message);
     expect([two, three].every((message) => message === one)).toBe(true);
-    expect(run.machine.counters().sent).toBe(6);
+    expect(run.machine.counters().sent).toBe(9);
   });
 
   it('stays on schedule after a late wake-up, and skips the missed heartbeats', () => {
@@ -57,7 +56,7 @@ describe('a heartbeat sender', () => {
     run.run(100_000);
     const { length } = run.sent;
     expect(length).toBeGreaterThanOrEqual(299);
-    expect(sequences(run)).toEqual(Array.from({ length }, (_, i) => i + 1));
+    expect(sequences(run)).toEqual(Array.from({ length }, (_, i) => i));
   });
 
   it('sets no timer while it has no peers, but its sequence number still advances', () => {
@@ -68,7 +67,7 @@ describe('a heartbeat sender', () => {
     run.run(1e6);
     run.command({ type: 'beatTo', peer: 'c' });
     run.run(1000);
-    expect(sequences(run)).toEqual([1, 1002]);
+    expect(sequences(run)).toEqual([1, 1001, 1002]);
     expect(run.outputs).toEqual([]);
   });
 
@@ -115,16 +114,17 @@ describe('a heartbeat sender', () => {
     const run = new MachineRun({ progressTimeoutMs: 2500 });
     run.command({ type: 'beatTo', peer: 'b' });
     run.run(5000);
-    expect(sequences(run)).toEqual([1, 2]); // counted from the start
+    expect(sequences(run)).toEqual([0, 1, 2]); // counted from the start
     run.command({ type: 'progress' });
     run.run(4500);
-    expect(sequences(run)).toEqual([1, 2, 6, 7]);
-    expect(run.machine.counters()).toMatchObject({ sent: 4, withheld: 5 });
+    expect(sequences(run)).toEqual([0, 1, 2, 6, 7]);
+    expect(run.machine.counters()).toMatchObject({ sent: 5, withheld: 5 });
   });
 
   it('sends a stop message to all peers on `stop`, and nothing afterwards', () => {
     const run = beatingTo('b', 'c');
     run.watch('d');
+    run.sent = [];
     run.run(999);
     run.freeze(1);
     run.step({ type: 'wake' }, { type: 'command', command: { type: 'stop' } });
@@ -142,7 +142,7 @@ describe('a heartbeat sender', () => {
     run.command(...['b', 'c', 'd', 'b'].map((peer) => ({ type: 'beatTo', peer }) as const));
     expect(run.takeOutputs()).toEqual([[0, { type: 'refused', peer: 'd', limit: 2 }]]);
     run.run(1000);
-    expect(run.sent.map(({ to }) => to)).toEqual(['b', 'c']);
+    expect(run.sent.map(({ to }) => to)).toEqual(['b', 'c', 'b', 'c']);
   });
 });
 

@@ -128,16 +128,16 @@ describe('a peer that sends data but no more heartbeats', () => {
 });
 
 describe('a monitor', () => {
-  it('requests a heartbeat three times from a peer that has not sent its first heartbeat', async () => {
+  it('requests a heartbeat four times from a peer that has not sent its first heartbeat', async () => {
     const { heartbeats, run } = await start();
     heartbeats.watch('b');
-    expect(await run(20_000)).toEqual(Array(3).fill({ type: 'request' }));
+    expect(await run(20_000)).toEqual(Array(4).fill({ type: 'request' }));
   });
 
   it('requests a first heartbeat and suspects the peer on time, even if its own interval far exceeds `firstHeartbeatMs`', async () => {
     const { heartbeats, run, condition } = await start({ intervalMs: 3_600_000, firstHeartbeatMs: 10_000 });
     heartbeats.watch('b');
-    expect(await run(10_500)).toEqual(Array(3).fill({ type: 'request' }));
+    expect(await run(10_500)).toEqual(Array(4).fill({ type: 'request' }));
     expect(condition()).toBe('suspected');
   });
 
@@ -155,7 +155,7 @@ describe('a monitor', () => {
     expect([condition(), heartbeats.status().malformed]).toEqual(['trusted', 0]);
   });
 
-  it('accepts a `late-beat` message that repeats the last sequence number', async () => {
+  it('accepts a `late-beat` of the previous release that repeats the last sequence number', async () => {
     const { heartbeats, send, run } = await start();
     send(BEAT);
     send({ ...BEAT, type: 'late-beat', sentAt: 40_000, offsetMs: 40_000 });
@@ -189,13 +189,12 @@ describe('a sender', () => {
     expect(await run()).toEqual([]);
   });
 
-  it('sends a heartbeat that is far off schedule as `late-beat`, which monitors of version 0.4.0 ignore', async () => {
+  it('sends a heartbeat that is far off schedule with its offset', async () => {
     const { heartbeats, run } = await start({ intervalMs: 3_600_000 });
     await run(40_000);
     heartbeats.beatTo('b');
     const messages = await run();
-    expect(messages).toMatchObject([{ type: 'late-beat', sequence: 0 }]);
-    expect(parseMessage(messages[0])).toBeUndefined();
+    expect(messages).toMatchObject([{ type: 'beat', sequence: 0, offsetMs: expect.closeTo(40_000, -2) }]);
   });
 
   it('sends nothing after announcing its stop', async () => {

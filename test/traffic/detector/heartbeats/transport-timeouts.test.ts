@@ -12,14 +12,14 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** The monitor a watches b with a timeout of a minute. Both send heartbeats, and only `dialer` has an address to dial. */
-async function start(dialer: 'a' | 'b', options: object = { suspectOnTransportTimeout: false }) {
+async function start(dialer: 'a' | 'b') {
   const wire = new VirtualWire();
   const nodes = { a: wire.node('a'), b: wire.node('b') };
   const other = dialer === 'a' ? 'b' : 'a';
   nodes[dialer].setAddress(other, other);
   const detector = () => new FixedTimeout({ timeoutMs: 60_000 });
   // No other file has these gpids: on the real clock, a thread counts the instances that have used each gpid.
-  const monitor = new Heartbeats({ transport: nodes.a, gpid: gpidOf(71, 1), detector, ...options });
+  const monitor = new Heartbeats({ transport: nodes.a, gpid: gpidOf(71, 1), detector });
   const worker = new Heartbeats({ transport: nodes.b, gpid: gpidOf(72, 1) });
   onTestFinished(async () => void (await Promise.all([monitor.close(), worker.close()])));
   const reasons: string[] = [];
@@ -38,13 +38,6 @@ function watchPeers(transport: Transport): boolean[] {
   transport.channel('data').listen({ message() {}, peer: (_, up) => void changes.push(up) });
   return changes;
 }
-
-it.each(['a', 'b'] as const)("by default, the transport's timeout causes a suspicion when %s dials", async (dialer) => {
-  const { wire, reasons } = await start(dialer, {});
-  wire.cut('b');
-  await run(8000);
-  expect(reasons).toEqual(['disconnected']);
-});
 
 describe.each(['a', 'b'] as const)('when %s dials, the detector alone judges a peer', (dialer) => {
   it.each([3000, 5200, 20_000])('across a partition of %i ms', async (ms) => {

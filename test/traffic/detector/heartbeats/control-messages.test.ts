@@ -1,25 +1,35 @@
 import { describe, expect, it } from 'vitest';
-import { initialState, type HeartbeatCommand } from '../../../../src/entries/detector/heartbeats.ts';
-import { LinkedMachine } from '../../../../src/traffic/detector/heartbeats/linked-machine.ts';
+import { HeartbeatMachine, initialState, type HeartbeatCommand } from '../../../../src/entries/detector/heartbeats.ts';
 import { gpidOf } from './any-message.ts';
 
-function start(type: 'watch' | 'beatTo'): LinkedMachine {
+function start(type: 'watch' | 'beatTo'): HeartbeatMachine {
   const options = { gpid: gpidOf(1, 1), firstHeartbeatMs: 2000, progressTimeoutMs: 500 };
-  const machine = new LinkedMachine(options, initialState(options), { isOrdered: true, receivedFrom: () => 0 });
+  const machine = new HeartbeatMachine(options, initialState(options), { isOrdered: true, receivedFrom: () => 0 });
   sentAfter(machine, 0, { type, peer: 'b' });
   return machine;
 }
 
-function sentAfter(machine: LinkedMachine, now: number, ...commands: HeartbeatCommand[]): string[] {
+function sentAfter(machine: HeartbeatMachine, now: number, ...commands: HeartbeatCommand[]): string[] {
   machine.step({ type: 'wake' }, now);
   for (const command of commands) machine.step({ type: 'command', command }, now);
   return machine.take().messages.map(({ to, message }) => `${message.type} ${to}`);
 }
 
-describe('the effects of a linked heartbeat machine', () => {
+describe('the effects of a heartbeat machine', () => {
   it('include one heartbeat request to a peer whose first heartbeat has not arrived', () => {
     const machine = start('watch');
     expect([sentAfter(machine, 600), sentAfter(machine, 601)]).toEqual([['request b'], []]);
+  });
+
+  it('include a request at once for a newly watched peer, and a heartbeat for a new recipient', () => {
+    const sent = sentAfter(start('watch'), 1, { type: 'watch', peer: 'c' }, { type: 'beatTo', peer: 'd' });
+    expect(sent).toEqual(['request c', 'beat d']);
+  });
+
+  it('include a heartbeat in answer to a request', () => {
+    const machine = start('beatTo');
+    machine.step({ type: 'message', from: 'b', message: { type: 'request' } }, 100);
+    expect(sentAfter(machine, 100)).toEqual(['beat b']);
   });
 
   it('include a `silence` signal when a heartbeat is withheld', () => {
