@@ -86,7 +86,10 @@ it.each([
   const worker = scene.own(createTransport({ id: 'worker', send, ...own }));
   if (sent !== 'nothing') startHeartbeats(scene, 'worker', { members: [A] }, worker);
   await scene.run(100);
-  scene.own(rpcClient({ transport, servers: heartbeats.endpoints() }));
+  const unheard = (async function* () {
+    yield ['worker'];
+  })();
+  scene.own(rpcClient({ transport, servers: sent === 'nothing' ? unheard : heartbeats.endpoints() }));
   await scene.run(100);
   expect(transport.status().peers.find(({ id }) => id === 'worker')?.address ?? undefined).toBe(address);
 });

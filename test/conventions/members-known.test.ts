@@ -269,12 +269,12 @@ describe('the source of heartbeats', () => {
     return async (ms: number) => (await scene.run(ms), [...ring.names()].sort());
   };
 
-  it('lists a member before its first heartbeat, drops it when it stops, and lists it after a restart', async () => {
+  it('lists a member from its first heartbeat, drops it when it stops, and lists it after a restart', async () => {
     const scene = new Scene();
     const namesAfter = await follow(scene, start(scene, A, { members: [A, B] }));
-    expect(await namesAfter(0)).toEqual([A, B]);
+    expect(await namesAfter(2000)).toEqual([A]);
     const peer = start(scene, B, { members: [A] });
-    await scene.run(2000);
+    expect(await namesAfter(2000)).toEqual([A, B]);
     await scene.settle(peer.stop());
     expect(await namesAfter(100)).toEqual([A]);
     start(scene, B, { members: [A] });
@@ -285,10 +285,11 @@ describe('the source of heartbeats', () => {
     const scene = new Scene();
     const heartbeats = start(scene, A, { members: [B] });
     const namesAfter = await follow(scene, heartbeats);
-    expect(await namesAfter(10)).toEqual([B]);
+    for (const id of [B, C]) start(scene, id, { members: [A] });
+    expect(await namesAfter(1500)).toEqual([B]);
     for (const id of [A, C]) heartbeats.watch(id);
     heartbeats.unwatch(B);
-    expect(await namesAfter(10)).toEqual([A, C]);
+    expect(await namesAfter(100)).toEqual([A, C]);
   });
 
   it('lists the senders that `watchAll` adds, until `unwatch`', async () => {
@@ -310,7 +311,7 @@ describe('the source of heartbeats', () => {
     expect((await heartbeats.endpoints().next()).value).toEqual([{ node: B }]);
   });
 
-  it('lists a suspected peer again each time that it is watched anew', async () => {
+  it('does not list a suspected peer that is watched anew', async () => {
     const scene = new Scene();
     scene.clock.soon = (callback) => void scene.clock.after(1, callback); // a later turn, as on Node.js
     const heartbeats = start(scene, A, { members: [A, B] });
@@ -320,7 +321,7 @@ describe('the source of heartbeats', () => {
       heartbeats.unwatch(B);
       heartbeats.watch(B);
       await nextTurn(); // the source is read before the machine has taken the commands
-      expect(await namesAfter(10)).toEqual([A, B]);
+      expect(await namesAfter(10)).toEqual([A]);
     }
   });
 
@@ -338,6 +339,7 @@ describe('the source of heartbeats', () => {
       yield [{ node: B, weight: 3, zone: 'east' }];
     })();
     const heartbeats = start(scene, A, { members });
+    start(scene, B, { members: [A] });
     const source = heartbeats.endpoints();
     expect(source.isKnown).toBe(false);
     expect((await scene.settle(source.next())).value).toEqual([{ node: B, weight: 3, zone: 'east' }]);

@@ -17,6 +17,7 @@ describe.each(Object.entries(sources))('the source of %s', (_, openSource) => {
     const { source, add, remove } = await openSource(scene);
     const [first, second] = [scene.own(await open(source, scene)), scene.own(await open(source, scene))];
     await expectMembers(scene, [first, second], [A, B]);
+    await scene.runUntil(() => source.isKnown);
     expect(source.isKnown).toBe(true);
     await scene.settle(add());
     await expectMembers(scene, [first, second], [A, B, C]);

@@ -91,7 +91,7 @@ export class HeartbeatGroup {
       heartbeats.beatTo(id);
       heartbeats.watch(id);
     }
-    this.#sources.changed();
+    this.#refreshSoon();
   }
 
   watch(id: NodeId): void {
@@ -176,7 +176,7 @@ export class HeartbeatGroup {
     if (this.#members?.isKnown === false) return undefined;
     const isPartial = !keepsSuspected && !this.#wasComplete && !this.#hasHeardAll;
     if (isPartial && this.#isWarmingUp) return this.#awaitWarmUp();
-    const ids = new Set(keepsSuspected ? this.#watched : this.#watched.difference(this.#awaited));
+    const ids = new Set(this.#watched.values().filter((id) => keepsSuspected || id === this.#options.transport.id));
     for (const { id, condition } of this.#heartbeats.peers()) {
       if (condition === 'stopped' || (condition !== 'trusted' && !keepsSuspected)) ids.delete(id);
       else if (this.#options.watchAll === true || this.#watched.has(id)) ids.add(id);

@@ -81,7 +81,7 @@ describe('`ready`', () => {
     expect([await stateAfter(900, ready), await stateAfter(200, ready)]).toEqual(['pending', 'ready']);
   });
 
-  it('does not wait for a peer that is watched twice, or is refused', async () => {
+  it('does not wait for a peer that is watched twice, nor for a refused peer, which is not listed', async () => {
     const { clock, start, stateAfter } = createGroup();
     const a = (start('b'), start('a', { maxPeers: 1, onError: () => {} }));
     a.watch('b');
@@ -89,6 +89,7 @@ describe('`ready`', () => {
     a.watch('b');
     a.watch('c');
     expect(await stateAfter(1, a.ready())).toBe('ready');
+    expect((await a.endpoints().next()).value).toEqual([{ node: 'b' }]);
   });
 
   it("rejects with the signal's reason, and with `closed` during and after `close`", async () => {
