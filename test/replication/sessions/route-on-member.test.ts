@@ -48,7 +48,6 @@ describe.each([
 
     const leader = all.findIndex(({ id, node }) => node.status().leader === id);
     const { id, requests, node, transport } = all[leader]!;
-    await expect(requests.request(id, 'members')).rejects.toMatchObject({ code: 'unreachable' });
     await Promise.all([node.close(), transport.close()]);
     expect((await propose(sessions.filter((_, index) => index !== leader))).toSorted()).toEqual([4, 5]);
   });

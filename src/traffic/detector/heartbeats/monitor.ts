@@ -2,17 +2,17 @@
  * The receiving half of the heartbeat machine. Each watched peer has a failure detector that computes a deadline for
  * its next heartbeat, and the peer is suspected when that deadline passes.
  */
+import { EventQueue } from '../../../base/collections/event-queue.ts';
 import { LinkedMap } from '../../../base/collections/linked-map.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import type { MachineContext, SuspicionReason } from './commands.ts';
-import { DeadlineQueue } from './deadline-queue.ts';
 import type { Heartbeat, Stopping } from './messages.ts';
 import type { ResolvedHeartbeatOptions } from './options.ts';
 import { classifyIncarnation, Peer, startTimeOf } from './peer.ts';
 import type { HeartbeatCounters, HeartbeatState, PeerCondition, PeerState } from './state.ts';
 
 /**
- * The resolution of the deadline queue, in ticks per heartbeat interval. A peer is suspected at most one tick after its
+ * The checks within one tick share a timer. This is the number of ticks per heartbeat interval. A peer is suspected at most one tick after its
  * deadline.
  */
 const TICKS_PER_INTERVAL = 64;
@@ -52,10 +52,8 @@ export class Monitor {
   /** Guests that are suspected or stopped, in eviction order: oldest first. */
   readonly #departedGuests = new LinkedMap<NodeId, Peer>();
   #tickMs: number;
-  #queue: DeadlineQueue;
-  /** The peers by their index in the deadline queue. */
-  readonly #byIndex: (Peer | undefined)[] = [];
-  readonly #freeIndexes: number[] = [];
+  /** The checks of deadlines. An entry is obsolete unless its time is the peer's `checkAt`; the first never is. */
+  readonly #checks = new EventQueue<Peer>();
   /**
    * The end of the grace period after this process was paused. Until then, arrival times and disconnects are not
    * trusted.
@@ -76,14 +74,15 @@ export class Monitor {
     this.graceUntil = state.graceUntil;
     this.hasReportedFull = state.full ?? false;
     this.#tickMs = Math.ceil(options.intervalMs / TICKS_PER_INTERVAL);
-    this.#queue = new DeadlineQueue(this.#tickMs);
-    this.#refineQueue(options.firstHeartbeatMs);
+    this.#refineTick(options.firstHeartbeatMs);
     for (const peer of state.peers) this.#restore(peer);
   }
 
   /** When the next deadline check is due; `Infinity` for never. */
   get wakeAt(): number {
-    return this.#queue.nextAt;
+    const { nextAt } = this.#checks;
+    const at = Math.ceil(nextAt / this.#tickMs) * this.#tickMs;
+    return at < nextAt ? at + this.#tickMs : at; // the quotient may have been rounded down
   }
 
   get size(): number {
@@ -99,7 +98,7 @@ export class Monitor {
   }
 
   state(): PeerState[] {
-    return Array.from(this.#peers.values(), (peer) => peer.state(this.#queue.deadline(peer.index)));
+    return Array.from(this.#peers.values(), (peer) => peer.state());
   }
 
   watch(id: NodeId, now: number): void {
@@ -118,9 +117,7 @@ export class Monitor {
   unwatch(id: NodeId): void {
     const peer = this.#peers.get(id);
     if (peer === undefined) return;
-    this.#queue.set(peer.index, Infinity);
-    this.#byIndex[peer.index] = undefined;
-    this.#freeIndexes.push(peer.index);
+    this.#setCheck(peer, Infinity);
     this.#peers.delete(id);
     this.#departedGuests.delete(id);
     this.hasReportedFull = false;
@@ -175,22 +172,29 @@ export class Monitor {
     }
   }
 
-  /** Suspects the late peers. Call it after all received messages are processed. O(1) for each peer that is due. */
+  /** Suspects the late peers. Call it after all received messages are processed. O(log peers) for each peer that is due. */
   expire(now: number): void {
     while (now - (this.#departedGuests.first?.downSince ?? Infinity) >= GUEST_RETENTION_MS)
       this.unwatch(this.#departedGuests.first!.id);
-    if (this.#queue.nextAt > now) return;
+    if (this.#checks.nextAt > now || this.wakeAt > now) return;
+    const due: Peer[] = [];
+    while (this.wakeAt <= now) {
+      const peer = this.#checks.next!;
+      due.push(peer);
+      this.#setCheck(peer, Infinity);
+    }
     const late: { readonly peer: Peer; readonly deadline: number }[] = [];
-    for (const index of this.#queue.take(now)) {
-      const peer = this.#byIndex[index]!;
+    const awaited: NodeId[] = [];
+    for (const peer of due) {
       this.#allowForShortPause(peer, now);
       this.#allowForBusyLink(peer, now);
       const { deadline } = peer;
-      if (peer.condition === 'awaited' && deadline > now) this.#context.send(peer.id, 'request');
+      if (peer.condition === 'awaited' && deadline > now) awaited.push(peer.id);
       if (deadline <= now) late.push({ peer, deadline });
       else this.#scheduleCheck(peer, deadline, now);
     }
     // Sort for determinism: a restored machine's queue has a different order.
+    for (const id of awaited.sort()) this.#context.send(id, 'request');
     late.sort((a, b) => a.deadline - b.deadline || (a.peer.id < b.peer.id ? -1 : 1));
     for (const { peer } of late) this.#suspect(peer, peer.lostUntil <= now ? 'disconnected' : 'silence', now);
   }
@@ -213,14 +217,10 @@ export class Monitor {
     peer.hasUnreliableTiming = true;
   }
 
-  /** Makes the deadline queue precise enough for a wait of this length, such as the interval of a peer. */
-  #refineQueue(intervalMs: number): void {
+  /** Makes the checks precise enough for a wait of this length, such as the interval of a peer. */
+  #refineTick(intervalMs: number): void {
     const tickMs = Math.max(MIN_PEER_TICK_MS, Math.ceil(intervalMs / TICKS_PER_INTERVAL));
-    if (2 * tickMs > this.#tickMs) return;
-    const queue = new DeadlineQueue(tickMs);
-    for (const { index } of this.#peers.values()) queue.set(index, this.#queue.deadline(index));
-    this.#tickMs = tickMs;
-    this.#queue = queue;
+    if (2 * tickMs <= this.#tickMs) this.#tickMs = tickMs;
   }
 
   #admitGuest(id: NodeId, message: Heartbeat | Stopping, now: number): Peer | undefined {
@@ -247,8 +247,7 @@ export class Monitor {
   }
 
   #add(id: NodeId, guest: boolean, now: number): Peer {
-    const index = this.#freeIndexes.pop() ?? this.#byIndex.length;
-    const peer = new Peer(id, index, now + this.#options.firstHeartbeatMs);
+    const peer = new Peer(id, now + this.#options.firstHeartbeatMs);
     peer.guest = guest;
     this.#register(peer);
     this.#scheduleCheck(peer, peer.awaitedUntil, now);
@@ -257,14 +256,13 @@ export class Monitor {
 
   #restore(state: PeerState): void {
     const { id, intervalMs, lookAt: nextCheckAt, detector } = state;
-    const peer = Peer.from(state, this.#byIndex.length, detector && this.#options.detector(id, intervalMs));
+    const peer = Peer.from(state, detector && this.#options.detector(id, intervalMs));
     this.#register(peer);
-    this.#queue.set(peer.index, nextCheckAt);
-    if (intervalMs > 0) this.#refineQueue(intervalMs);
+    this.#setCheck(peer, nextCheckAt);
+    if (intervalMs > 0) this.#refineTick(intervalMs);
   }
 
   #register(peer: Peer): void {
-    this.#byIndex[peer.index] = peer;
     this.#peers.set(peer.id, peer);
     if (peer.guest && peer.downSince < Infinity) this.#departedGuests.set(peer.id, peer);
   }
@@ -299,7 +297,7 @@ export class Monitor {
     if (verdict === 'stale' || verdict === 'early') return void this.#counters[verdict]++;
     if (verdict === 'renumbered') {
       peer.resetSequence(beat, this.#options.detector(peer.id, beat.intervalMs));
-      this.#refineQueue(beat.intervalMs);
+      this.#refineTick(beat.intervalMs);
     } else if (this.shortPauseMs > peer.intervalMs) {
       peer.hasUnreliableTiming = true;
     } else if (peer.trackSchedule(beat, now)) {
@@ -319,13 +317,13 @@ export class Monitor {
   #onStopping(peer: Peer, run: string, now: number): void {
     peer.retire(now, true);
     this.#setCondition(peer, 'stopped', null, now);
-    this.#queue.set(peer.index, Infinity);
+    this.#setCheck(peer, Infinity);
     this.#context.emit({ type: 'stopped', peer: peer.id, run });
   }
 
   #suspect(peer: Peer, reason: SuspicionReason, now: number): void {
     this.#setCondition(peer, 'suspected', reason, now);
-    this.#queue.set(peer.index, Infinity);
+    this.#setCheck(peer, Infinity);
     this.#context.emit({ type: 'suspected', peer: peer.id, run: peer.run, reason });
   }
 
@@ -334,10 +332,18 @@ export class Monitor {
    * touch the queue.
    */
   #scheduleCheck(peer: Peer, deadline: number, now: number): void {
-    const queue = this.#queue;
     const at = Math.min(deadline, this.#earlyCheckAt(peer, deadline, now));
-    if (at >= queue.deadline(peer.index)) return;
-    queue.set(peer.index, Math.min(Math.max(at, now), now + queue.horizonMs));
+    if (at < peer.checkAt) this.#setCheck(peer, Math.max(at, now));
+  }
+
+  /** Moves a peer's check, or cancels it for `Infinity`. The queue cannot delete, so the old entry becomes obsolete. */
+  #setCheck(peer: Peer, at: number): void {
+    if (at === peer.checkAt) return;
+    const checks = this.#checks;
+    peer.checkAt = at;
+    if (at < Infinity) checks.add(at, peer);
+    while (checks.size > 0 && checks.next!.checkAt !== checks.nextAt) checks.take();
+    if (checks.size > 2 * this.#peers.size) checks.retain(({ checkAt }, time) => checkAt === time);
   }
 
   /**

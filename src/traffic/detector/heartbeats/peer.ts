@@ -25,8 +25,8 @@ const NO_RUNS: readonly RetiredRun[] = [];
  */
 export class Peer {
   readonly id: NodeId;
-  /** The peer's index in the deadline queue. */
-  readonly index: number;
+  /** When the monitor checks the peer's deadline next; `Infinity` for never. */
+  checkAt = Infinity;
   condition: PeerCondition = 'awaited';
   reason: SuspicionReason | null = null;
   run: string | null = null;
@@ -66,16 +66,15 @@ export class Peer {
   /** When heartbeat 0 would have arrived, extrapolated from the latest heartbeat. */
   #origin = -Infinity;
 
-  constructor(id: NodeId, index: number, awaitedUntil: number) {
+  constructor(id: NodeId, awaitedUntil: number) {
     this.id = id;
-    this.index = index;
     this.awaitedUntil = awaitedUntil;
   }
 
   /** Restores a peer from a saved state. Stored format: some fields have other names there, and some may be absent. */
-  static from(state: PeerState, index: number, detector: FailureDetector | null): Peer {
+  static from(state: PeerState, detector: FailureDetector | null): Peer {
     const { id, awaitedUntil, origin, heardAt, goneAt, disturbed, lookAt: _lookAt, detector: saved, ...rest } = state;
-    const peer = Object.assign(new Peer(id, index, awaitedUntil), rest);
+    const peer = Object.assign(new Peer(id, awaitedUntil), rest);
     peer.#origin = origin;
     peer.lastHeartbeatAt = heardAt;
     peer.downSince = goneAt ?? Infinity;
@@ -85,7 +84,7 @@ export class Peer {
     return peer;
   }
 
-  state(nextCheckAt: number): PeerState {
+  state(): PeerState {
     return {
       id: this.id,
       condition: this.condition,
@@ -108,7 +107,7 @@ export class Peer {
       goneAt: this.downSince,
       disturbed: this.hasUnreliableTiming,
       earlySequence: this.earlySequence,
-      lookAt: nextCheckAt,
+      lookAt: this.checkAt,
       detector: this.detector?.state() ?? null,
     };
   }

@@ -166,7 +166,7 @@ describe('a hostile peer', () => {
     expect(run.takeEvents()).toEqual(['trusted b', 'restarted b']);
     run.run(6000);
     run.beat('b', { run: runOf(2, 3) });
-    expect(run.takeEvents()).toEqual(['suspected b', 'restarted b']);
+    expect(run.takeEvents()).toEqual(['suspected b', 'restarted b', 'trusted b']);
   });
 
   it('is tracked by sequence number even if its `sentAt` jumps back and forth', () => {

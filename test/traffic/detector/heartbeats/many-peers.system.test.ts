@@ -1,5 +1,5 @@
-import { describe, expect, it, vi } from 'vitest';
-import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.ts';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { EventQueue } from '../../../../src/base/collections/event-queue.ts';
 import { budget } from '../../../support/budget.ts';
 import { runOf } from './any-message.ts';
 import { MachineRun } from './machine-run.ts';
@@ -8,14 +8,14 @@ const COUNT = budget(2000, 100_000);
 const peers = Array.from({ length: COUNT }, (_, i) => `node-${i}`);
 const run = runOf(2, 1);
 
-/** Counts the calls to `DeadlineQueue.set` during `work`. */
+/** Counts the calls to `EventQueue.add` during `work`. */
 function countQueueUpdates(work: () => void): number {
-  const set = vi.spyOn(DeadlineQueue.prototype, 'set');
+  const add = vi.spyOn(EventQueue.prototype, 'add');
   try {
     work();
-    return set.mock.calls.length;
+    return add.mock.calls.length;
   } finally {
-    set.mockRestore();
+    add.mockRestore();
   }
 }
 
@@ -60,4 +60,14 @@ describe(`a monitor with ${COUNT} peers`, () => {
     expect(monitor.wakes - before).toBeLessThanOrEqual(6 * 64);
     expect(monitor.machine.wakeAt).toBeLessThanOrEqual(monitor.now + 1000); // only pause detection still needs a timer
   });
+});
+
+it('the queue of checks does not grow with the peers that were forgotten', () => {
+  const add = vi.spyOn(EventQueue.prototype, 'add');
+  onTestFinished(() => add.mockRestore());
+  const monitor = new MachineRun();
+  monitor.watch('first');
+  monitor.run(1);
+  for (const peer of peers) monitor.command({ type: 'watch', peer }, { type: 'unwatch', peer });
+  expect((add.mock.contexts[0] as EventQueue<unknown>).size).toBeLessThan(5);
 });
