@@ -39,7 +39,7 @@ describe.each([
       const node = await Node.open({ transport, journal: new MemoryJournal(), stateMachine, members, clock });
       onTestFinished(() => node.close());
       serveClients(requests, node);
-      return { id, node, transport, requests, route: earlyRoute ?? createRoute() };
+      return { id, node, transport, route: earlyRoute ?? createRoute() };
     };
     const all = await Promise.all(IDS.map(start));
     const sessions = await settle(Promise.all(all.map(({ route }) => openSession(route, { clock }))));
@@ -47,7 +47,7 @@ describe.each([
     expect((await propose(sessions)).toSorted()).toEqual([1, 2, 3]);
 
     const leader = all.findIndex(({ id, node }) => node.status().leader === id);
-    const { id, requests, node, transport } = all[leader]!;
+    const { node, transport } = all[leader]!;
     await Promise.all([node.close(), transport.close()]);
     expect((await propose(sessions.filter((_, index) => index !== leader))).toSorted()).toEqual([4, 5]);
   });
