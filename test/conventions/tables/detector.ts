@@ -1,7 +1,7 @@
 import { Heartbeats } from '../../../src/entries/detector/heartbeats.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { gpidOf } from '../../traffic/detector/heartbeats/any-message.ts';
-import type { RowFixture, Tables } from '../table.ts';
+import { blockedReady, type RowFixture, type Tables } from '../table.ts';
 import * as d from '../../../src/entries/detector.ts';
 
 const LINK = { loss: 0.01, delay: { meanMs: 1, varianceMs2: 1 } };
@@ -36,6 +36,18 @@ export default {
     rows: {
       Heartbeats: {
         make: heartbeats,
+        waits: {
+          ready: blockedReady(
+            (options) =>
+              new Heartbeats({
+                gpid: gpidOf(1, 1),
+                transport: new MemoryNetwork().transport('a'),
+                members: ['b'],
+                firstHeartbeatMs: 1e12,
+                ...options,
+              }),
+          ),
+        },
         fails(options, fixture) {
           const full = fixture.keep(heartbeats({ maxPeers: 1, ...options }, fixture));
           for (const peer of ['b', 'c']) full.watch(peer);

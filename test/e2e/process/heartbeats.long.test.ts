@@ -192,7 +192,7 @@ describe.concurrent('heartbeats of a real process', () => {
     const restarted = await notes.event('restarted', before);
     expect(restarted).toMatchObject({ previous: run, run: expect.stringMatching(`^127.0.0.1:${port}:`) });
     expect(restarted.run).not.toBe(run);
-    expect(notes.names).toEqual(['trusted', 'suspected', 'trusted', 'suspected', 'restarted']);
+    expect(notes.names).toEqual(['trusted', 'suspected', 'trusted', 'suspected', 'restarted', 'trusted']);
   });
 
   it('suspects a process whose event loop is blocked, but not a process that competes for CPU', async (context) => {
@@ -229,7 +229,7 @@ describe.concurrent('heartbeats of a real process', () => {
     expect(await child.ended).toBe(0);
     const again = new Child(context, port, monitor.address);
     expect(await notes.event('restarted')).toMatchObject({ previous: run });
-    expect(notes.names).toEqual(['trusted', 'stopped', 'restarted']);
+    expect(notes.names).toEqual(['trusted', 'stopped', 'restarted', 'trusted']);
     expect(child.notes.names).toEqual(['trusted']);
     await again.notes.event('trusted');
   });

@@ -146,7 +146,9 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     detector.heartbeat(500, 5);
     const before = detector.state();
     for (const at of [499.9, NaN, -Infinity, Infinity]) {
-      expect(() => detector.heartbeat(at, 6)).toThrow(/^at is .*; it must be a finite time in milliseconds, 500 or later$/);
+      expect(() => detector.heartbeat(at, 6)).toThrow(
+        /^at is .*; it must be a finite time in milliseconds, 500 or later$/,
+      );
       expect(() => detector.expectFrom(at)).toThrow(/^at is /);
     }
     expect(detector.state()).toEqual(before);
