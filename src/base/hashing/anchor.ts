@@ -4,7 +4,7 @@
  * `assignSavedBuckets` assign buckets to nodes.
  */
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkNumber, checkOptions } from '../core/options.ts';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.ts';
 import type { NodesLike } from './consistent-hash.ts';
 import { hashKey32, type KeyHash } from './key.ts';
@@ -31,7 +31,8 @@ export interface AnchorHashOptions {
  * for other weights, use `RendezvousHash` or `Maglev`. If you do not know the maximum, use `MementoHash`.
  *
  * **Placement depends on the order of additions and removals**, not only on the list of nodes. Start a new process from
- * the `toJSON()` of another, and make the same changes in the same order everywhere.
+ * the `toJSON()` of another, and make the same changes in the same order everywhere. The constructor numbers the nodes
+ * in order of name, so grow a placement with `add`, never with a longer list.
  *
  * A lookup takes about 1 + ln(capacity / nodes) steps. Uses 20 bytes per unit of capacity. The most loaded node has 1 %
  * more keys than the average with ten nodes, and 3 % more with a hundred.
@@ -60,7 +61,6 @@ export class AnchorHash extends BucketHash {
   /** @throws InvalidOptionError for an invalid option, or more nodes than the capacity */
   constructor(nodes: NodesLike, options: AnchorHashOptions) {
     super('AnchorHash', checkOptions('options', options, 'an object with a capacity').hash ?? hashKey32);
-    checkOptionKeysLite('AnchorHash', options, 'capacity hash');
     this.capacity = checkNumber('capacity', options.capacity, { min: 1, max: MAX_CAPACITY });
     this.#A = new Uint32Array(this.capacity);
     this.#R = new Uint32Array(this.capacity);

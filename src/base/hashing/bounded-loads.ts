@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkFunction, checkNumber, checkOptions } from '../core/options.ts';
 import { checkSync } from '../core/callback-results.ts';
 import { checkNodes, sortedNames, type ConsistentHash, type Nodes, type NodesLike } from './consistent-hash.ts';
 import type { Key, KeyLike } from './key.ts';
@@ -57,7 +57,6 @@ export class BoundedLoads {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: BoundedLoadsOptions = {}) {
     const { epsilon = 0.25, placement = (initial: Nodes) => new HashRing(initial) } = checkOptions('options', options);
-    checkOptionKeysLite('BoundedLoads', options, 'epsilon placement');
     this.#epsilon = checkNumber('epsilon', epsilon, { min: 0, max: 1000, integer: false });
     const list = checkNodes(nodes);
     this.#placement = checkSync('placement', checkFunction('placement', placement)(list));
@@ -107,7 +106,7 @@ export class BoundedLoads {
       const found = preferred.slice(seen).find((node) => this.#hasCapacity(node));
       if (found !== undefined) return found;
       // All nodes in the preference list are full, so overload the first. This happens if the spare capacity is on
-      // nodes that the hash never picks, such as a node whose weight is too small for one virtual node.
+      // nodes that a custom placement never picks.
       if (preferred.length < count) return first;
     }
   }

@@ -2,8 +2,9 @@
  * The code that `AnchorHash` and `MementoHash` share. Both map a key to a numbered bucket, and each bucket that is in
  * use belongs to one node.
  */
-import { MalformedError } from '../core/errors.ts';
+import { describeValue, MalformedError } from '../core/errors.ts';
 import { checkNumber } from '../core/options.ts';
+import { findUnknownKey } from '../core/unknown-keys.ts';
 import {
   checkEqualWeight,
   checkNode,
@@ -41,6 +42,8 @@ export function checkBucketState(state: unknown, algorithm: BucketState['algorit
   if (typeof state !== 'object' || state === null) throw invalid('it is not an object');
   const { algorithm: savedAlgorithm, buckets, nodes, removed } = state as Record<keyof BucketState, unknown>;
   if (savedAlgorithm !== algorithm) throw invalid('it belongs to another algorithm');
+  const unknownKey = findUnknownKey(state, 'algorithm buckets nodes removed');
+  if (unknownKey !== undefined) throw invalid(`${describeValue(unknownKey)} is not one of its keys; remove it`);
   if (!Array.isArray(nodes) || nodes.findIndex((node) => typeof node !== 'string' || node === '') >= 0)
     throw invalid('nodes is not a list of names');
   if (!Array.isArray(removed)) throw invalid('removed is not a list of buckets');

@@ -1,9 +1,12 @@
-import { checkOptionKeysLite, checkOptions } from '../core/options.ts';
-import { checkEqualWeight, type NodesLike } from './consistent-hash.ts';
+import { InvalidOptionError } from '../core/errors.ts';
+import { checkOptions } from '../core/options.ts';
+import { checkEqualWeight, checkNodes, type NodesLike } from './consistent-hash.ts';
 import { jumpOfHash } from './jump.ts';
 import { hashKey32, type KeyHash } from './key.ts';
 import { LaidOut, type Layout } from './layout-hash.ts';
 import { rankByRehashing } from './mix.ts';
+
+const REMEDY = 'to keep the placement of existing nodes, pass them to MementoHash, and call its add';
 
 /** Options of {@link JumpHash}. */
 export interface JumpHashOptions {
@@ -13,33 +16,66 @@ export interface JumpHashOptions {
 
 /**
  * Jump consistent hashing (Lamping & Veach 2014) over nodes sorted by name. Use it for numbered shards that are only
- * added at the end. Pad the numbers, as in `shard-0002`: `shard-10` sorts before `shard-2`, so adding it to
- * `shard-0` … `shard-9` moves about 80 % of the keys instead of 9 %.
+ * added and removed at the end. Pad the numbers, as in `shard-0002`.
  *
- * Adding or removing any node but the last moves most keys. `MementoHash` places keys in the same way, and lets you
- * remove any node. All weights must be 1. The most loaded node has 1 % more keys than the average with ten nodes, and 3
- * % more with a hundred.
+ * A node that does not sort last would move most keys, so `add` refuses it once the hash has initial nodes or has placed
+ * a key. Names whose text order differs from their numeric order, such as `shard-10` and `shard-2`, are always refused.
+ * `MementoHash` places keys in the same way, takes any names, and lets you add and remove any node.
+ *
+ * Removing any node but the last moves most keys, and adding it again moves them back. All weights must be 1. The most
+ * loaded node has 1 % more keys than the average with ten nodes, and 3 % more with a hundred.
  *
  * A lookup takes O(ln nodes). Stores only the names.
  *
  * Do not place replicas with `getN`: one change of nodes can replace several nodes of a key. Use `HashRing` for that.
- *
- * If you already have unpadded shard names, give new shards names that sort last, such as `shard-x0010`.
  *
  * A change of nodes takes O(nodes log nodes).
  *
  * @throws InvalidOptionError
  */
 export class JumpHash extends LaidOut {
+  /** The names, sorted. A node's index is its bucket. */
+  readonly #sorted: string[] = [];
+  /** The last node that may hold keys. A new node before it would change its bucket. */
+  #lastPlaced = '';
+  /** The nodes that were removed from before `#lastPlaced`. Their return restores the earlier placement. */
+  readonly #gaps = new Set<string>();
+
   constructor(nodes: NodesLike = [], options: JumpHashOptions = {}) {
     super(checkOptions('options', options).hash ?? hashKey32);
-    checkOptionKeysLite('JumpHash', options, 'hash');
-    this.addAll(nodes);
+    for (const [node, weight] of checkNodes(nodes).sort(([a], [b]) => (a < b ? -1 : 1))) this.add(node, weight);
+    this.#lastPlaced = this.#sorted.at(-1) ?? '';
   }
 
-  /** Validates a node before it is added: rejects weights other than 1. @internal */
+  override add(node: string, weight = 1): void {
+    const isNew = !this.weightsByNode.has(node);
+    super.add(node, weight);
+    if (isNew) this.#sorted.splice(this.#bucketFor(node), 0, node);
+    this.#gaps.delete(node);
+  }
+
+  override remove(node: string): boolean {
+    if (!super.remove(node)) return false;
+    const bucket = this.#sorted.lastIndexOf(node);
+    this.#sorted.splice(bucket, 1);
+    if (node === this.#lastPlaced) this.#lastPlaced = this.#sorted[bucket - 1] ?? '';
+    else if (node < this.#lastPlaced) this.#gaps.add(node);
+    return true;
+  }
+
+  /** Validates a node before it is added: rejects weights other than 1, and names that move other nodes. @internal */
   protected override admit(node: string, weight: number): void {
     checkEqualWeight(node, weight, 'JumpHash');
+    const bucket = this.#bucketFor(node);
+    checkNumericOrder(this.#sorted[bucket - 1], node, node);
+    checkNumericOrder(node, this.#sorted[bucket], node);
+    if (node > this.#lastPlaced || this.#gaps.has(node)) return;
+    const allowed = `a name that sorts after ${this.#lastPlaced}, or most keys would move; ${REMEDY}`;
+    throw new InvalidOptionError('node', node, allowed);
+  }
+
+  #bucketFor(node: string): number {
+    return this.#sorted.findLastIndex((name) => name < node) + 1;
   }
 
   /**
@@ -48,9 +84,21 @@ export class JumpHash extends LaidOut {
    *
    * @internal
    */
-  protected layOut({ length }: readonly string[]): Layout {
+  protected layOut(names: readonly string[]): Layout {
+    const { length } = names;
+    this.#lastPlaced = names[length - 1]!;
     const first = (hash: number): number => jumpOfHash(hash, length);
     const all = (): number[] => Array.from({ length }, (_, bucket) => bucket);
     return { first, preferred: (hash, wanted) => rankByRehashing(hash, wanted, length, first, all) };
   }
+}
+
+/** Throws if two neighbours in text order have numbers in the opposite order. The new `node` is one of them. */
+function checkNumericOrder(first: string | undefined, second: string | undefined, node: string): void {
+  if (first === undefined || second === undefined) return;
+  const width = Math.max(first.length, second.length);
+  const padded = (name: string): string => name.replace(/\d+/g, (digits) => digits.padStart(width, '0'));
+  if (padded(first) <= padded(second)) return;
+  const allowed = `a name with zero-padded numbers: ${first} sorts before ${second}, so adding it moves most keys; ${REMEDY}`;
+  throw new InvalidOptionError('node', node, allowed);
 }

@@ -1,6 +1,6 @@
 import { isBytes } from '../core/bytes.ts';
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkNumber, checkOptions } from '../core/options.ts';
 import type { NodesLike } from './consistent-hash.ts';
 import { bytesOf, type Key } from './key.ts';
 import { wordAt } from './mix.ts';
@@ -28,7 +28,8 @@ const MD5_OF_EMPTY = 'd41d8cd98f00b204e9800998ecf8427e';
  * libmemcached (PHP, Python) omits the port 11211 from names. libmemcached also places 2 % of the keys differently from
  * this class if there are 25, 47, 50, 55, 71, 94, 100, 107, 109, 110 or 115 nodes of equal weight.
  *
- * Weights are shares of the total. With unequal weights, adding or removing a node also moves keys between other nodes.
+ * Weights are shares of the total. With unequal weights, adding or removing a node also moves keys between other nodes,
+ * as in libketama. A weight below 1/40 of the average would get no keys, so the constructor and `add` refuse it.
  *
  * A lookup takes O(1) plus one MD5 (about a microsecond). Uses 10 bytes per virtual node.
  *
@@ -42,7 +43,6 @@ export class KetamaRing extends Ring {
   readonly #md5: Md5;
 
   constructor(nodes: NodesLike, options: KetamaRingOptions) {
-    checkOptionKeysLite('KetamaRing', options, 'md5');
     checkOptions('options', options, 'an object with md5, such as that of quorate/hashing/node');
     const md5 = checkMd5(options.md5);
     super(nodes, (key) => wordAt(md5(bytesOf(key)), 0) >>> 0);
@@ -52,6 +52,15 @@ export class KetamaRing extends Ring {
   /** Validates a node before it is added. `usedCapacityWith` returns the number of nodes after the change. @internal */
   protected override admit(node: string, weight: number): void {
     checkNumber('number of nodes', this.usedCapacityWith(node, weight), { min: 0, max: MAX_NODES });
+  }
+
+  /** Throws if a node's share of the weights is too small for one digest. @internal */
+  protected override admitWeights(weightsByNode: ReadonlyMap<string, number>): void {
+    const nodes = [...weightsByNode].filter(([, weight]) => weight > 0);
+    const unused = nodes[this.sizes(nodes.map(([, weight]) => weight)).findIndex((digests) => !(digests > 0))];
+    if (unused === undefined) return;
+    const allowed = `0, or at least 1/${DIGESTS_PER_NODE} of the average weight, or it gets no keys; change it in all clients`;
+    throw new InvalidOptionError(`weight of ${unused[0]}`, unused[1], allowed);
   }
 
   /** Returns the number of MD5 digests for each node. Each digest yields four virtual nodes. @internal */

@@ -2,7 +2,6 @@
 import library from 'murmurhash3js-revisited';
 import { isBytes } from '../core/bytes.ts';
 import { InvalidOptionError } from '../core/errors.ts';
-import { warnOnce } from '../core/report.ts';
 import { encoder } from '../core/utf8.ts';
 
 const murmur = library as typeof library & { inputValidation: boolean };
@@ -20,46 +19,26 @@ export function toKey(key: KeyLike): Key {
 
 /**
  * A hash function for keys. It returns an integer from 0 to 2^32 - 1, which must be the same everywhere for the same
- * key and seed. A numeric key arrives as a string, unless the function also gives different results for numbers.
+ * key and seed. A numeric key arrives as a string.
  */
 export type KeyHash = (key: Key, seed?: number) => number;
 
 /**
- * Converts a hash or a seed to an unsigned 32-bit integer. A number that truncates to 0, such as NaN or 0.5, is
- * probably a mistake. It only causes a warning, because users may already have data that was distributed with that
- * value.
- *
- * @throws InvalidOptionError for anything but a number: a hash without `return` would place all keys on one node
- */
-export function toUint32(value: number, name = 'the result of hash', remedy = ''): number {
-  const bits = checkNotBigint(value, name) >>> 0;
-  if (bits === 0) reportAccidentalZero(value, name, remedy);
-  return bits;
-}
-
-/**
- * Returns a hash or a seed unchanged, after checking that it is not a bigint, which many 64-bit hash functions return.
+ * Checks the result of a custom hash function, and returns its low 32 bits. Anything but an integer would become 0, and
+ * so place all keys on one node.
  *
  * @throws InvalidOptionError
  */
-export function checkNotBigint(value: number, name = 'the result of hash'): number {
-  if (typeof value !== 'bigint') return value;
-  throw new InvalidOptionError(name, value, 'a number, not a bigint; use Number(BigInt.asUintN(32, value))');
+export function checkHash(value: number): number {
+  if (Number.isInteger(value)) return value >>> 0;
+  const remedy = typeof value === 'bigint' ? ', not a bigint; use Number(BigInt.asUintN(32, value))' : '';
+  throw new InvalidOptionError('the result of hash', value, `a whole number from 0 to 2^32 - 1${remedy}`);
 }
 
-function reportAccidentalZero(value: number, name: string, remedy: string): void {
-  if (String(value) === '0') return;
-  const allowed = `a whole number from 0 to 2^32 - 1${remedy}`;
-  if (typeof value !== 'number' && Number.isNaN(Number(value))) throw new InvalidOptionError(name, value, allowed);
-  warnOnce(name, 'invalid-option', () => `${name} is ${value}, which counts as 0; it must be ${allowed}`);
-}
-
-/**
- * Converts a seed to an unsigned 32-bit integer. Compatibility: a non-numeric seed becomes 0 with a warning instead of
- * an error, because users may have stored hashes that were computed that way.
- */
-function normalizeSeed(seed: number): number {
-  return toUint32(Number.isNaN(Number(seed)) ? NaN : seed, 'seed', '; use 0 to keep stored hashes');
+/** Checks a seed, which may be signed as in Java, and returns it unsigned. */
+function checkSeed(seed: number): number {
+  if (Number.isInteger(seed) && seed >= -(2 ** 31) && seed < 2 ** 32) return seed >>> 0;
+  throw new InvalidOptionError('seed', seed, 'a whole number of 32 bits; seed >>> 0 converts it');
 }
 
 const SCRATCH_BYTES = 1024;
@@ -75,10 +54,10 @@ const views: Uint8Array[] = [];
  * collide with a probability of one half; {@link hashKey128} avoids that. Lone surrogates hash as U+FFFD. O(length).
  *
  * @param seed - a 32-bit integer; each gives a different hash function. Default: 0
- * @throws InvalidOptionError for an invalid key
+ * @throws InvalidOptionError for an invalid key or seed
  */
 export function hashKey32(key: KeyLike, seed = 0): number {
-  return hashBytes32(bytesOf(key), seed === 0 ? 0 : normalizeSeed(seed));
+  return hashBytes32(bytesOf(key), seed === 0 ? 0 : checkSeed(seed));
 }
 
 /** Like {@link hashKey32}, without the checks of a user's key and seed, which then stay out of bundles. @internal */
@@ -97,7 +76,7 @@ export function hashBytes32(bytes: Uint8Array, bits = 0): number {
  * @param seed - a 32-bit integer; each gives a different hash function. Default: 0
  */
 export function hashKey128(key: KeyLike, seed = 0): string {
-  return murmur.x64.hash128(bytesOf(key), normalizeSeed(seed));
+  return murmur.x64.hash128(bytesOf(key), checkSeed(seed));
 }
 
 /** Up to this length, copying characters in a loop is faster than calling the encoder. */

@@ -29,7 +29,7 @@ const EMPTY: Layout = { first: () => 0, preferred: () => [] };
  */
 export abstract class LaidOut implements ConsistentHash {
   /** The weight of each node. Not a `#private` field, so that `console.log` shows it. @internal */
-  private readonly weightsByNode = new Map<string, number>();
+  protected readonly weightsByNode = new Map<string, number>();
   readonly #hash: LookupHash;
   /** The sorted names of the nodes in the layout. */
   #names: readonly string[] = [];
@@ -52,9 +52,21 @@ export abstract class LaidOut implements ConsistentHash {
    */
   protected admit(_node: string, _weight: number): void {}
 
+  /**
+   * A validation hook for algorithms in which a node's share depends on the other weights. It gets the weights as they
+   * would be after the change, and the initial nodes only all together, so that their order does not matter.
+   *
+   * @internal
+   */
+  protected admitWeights?(weightsByNode: ReadonlyMap<string, number>): void;
+
   /** Adds the initial nodes. Call it after the options are set, because `admit` may need them. @internal */
   protected addAll(nodes: NodesLike): void {
-    for (const [node, weight] of checkNodes(nodes)) this.add(node, weight);
+    for (const [node, weight] of checkNodes(nodes)) {
+      this.admit(node, weight);
+      this.#setWeight(node, weight);
+    }
+    this.admitWeights?.(this.weightsByNode);
   }
 
   get nodes(): readonly string[] {
@@ -66,6 +78,11 @@ export abstract class LaidOut implements ConsistentHash {
     if (this.weightsByNode.get(node) === weight) return;
     checkNode([node, weight]);
     this.admit(node, weight);
+    this.admitWeights?.(new Map(this.weightsByNode).set(node, weight));
+    this.#setWeight(node, weight);
+  }
+
+  #setWeight(node: string, weight: number): void {
     this.#usedCapacity = this.usedCapacityWith(node, weight);
     this.weightsByNode.set(node, weight);
     this.#layout = null;

@@ -2,11 +2,12 @@
  * Maglev hashing: a key's hash selects a slot in a lookup table, and each slot holds a node. The base class
  * `LaidOut` manages the node list, and calls `layOut` to rebuild the table after a change.
  */
+import { sum } from '../core/arithmetic.ts';
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkFunction, checkNumber, checkOptions } from '../core/options.ts';
 import { checkSync } from '../core/callback-results.ts';
 import type { NodesLike } from './consistent-hash.ts';
-import { hashKey32, checkNotBigint, type KeyHash } from './key.ts';
+import { hashKey32, checkHash, type KeyHash } from './key.ts';
 import { LaidOut, type Layout } from './layout-hash.ts';
 import { mix32 } from './mix.ts';
 
@@ -51,6 +52,8 @@ export interface MaglevOptions {
  * Adding or removing a node also moves a few keys between other nodes: 0.3 % of all keys with ten nodes, 0.6 % with a
  * hundred. To avoid that, use `HashRing` or `RendezvousHash`.
  *
+ * Every node gets at least one slot, so the constructor and `add` refuse a weight whose share is below half a slot.
+ *
  * A lookup takes O(1), but the first one after a change takes about 10 ms. `getN` for all nodes takes O(slots) if
  * weights are very unequal. Uses 4 bytes per slot.
  *
@@ -68,7 +71,6 @@ export class Maglev extends LaidOut {
   constructor(nodes: NodesLike = [], options: MaglevOptions = {}) {
     checkOptions('options', options);
     const { tableSize = 65_537, hash = hashKey32, permutation = defaultPermutation(hash) } = options;
-    checkOptionKeysLite('Maglev', options, 'tableSize hash permutation');
     super(hash);
     this.tableSize = checkPrime('tableSize', tableSize, MAX_TABLE_SIZE);
     this.#permutation = checkFunction('permutation', permutation);
@@ -90,6 +92,16 @@ export class Maglev extends LaidOut {
     this.#permutationOf(node);
   }
 
+  /** Throws if the one slot that every node gets is more than twice a node's share. @internal */
+  protected override admitWeights(weightsByNode: ReadonlyMap<string, number>): void {
+    const min = sum([...weightsByNode.values()]) / this.tableSize / 2;
+    for (const [node, weight] of weightsByNode)
+      if (weight > 0 && weight < min) {
+        const allowed = `0, or more than ${min}, the weight of half a slot; raise it, or raise tableSize`;
+        throw new InvalidOptionError(`weight of ${node}`, weight, allowed);
+      }
+  }
+
   /** @internal */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
     const permutations = names.map((node) => this.#permutationOf(node));
@@ -107,7 +119,7 @@ export class Maglev extends LaidOut {
 
 function defaultPermutation(hash: KeyHash): (node: string, tableSize: number) => MaglevPermutation {
   return (node, size) => {
-    const nodeHash = checkNotBigint(hash(node)) >>> 0;
+    const nodeHash = checkHash(hash(node));
     return { offset: nodeHash % size, skip: (mix32(nodeHash ^ SKIP_SALT) % (size - 1)) + 1 };
   };
 }

@@ -3,7 +3,7 @@
  * base class `BucketHash` maps buckets to nodes: its method `checked` validates the node list, and its methods `name`
  * and `assignSavedBuckets` assign buckets to nodes.
  */
-import { checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkOptions } from '../core/options.ts';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.ts';
 import type { NodesLike } from './consistent-hash.ts';
 import { jumpOfHash } from './jump.ts';
@@ -24,7 +24,8 @@ export interface MementoHashOptions {
  * removed, and only its keys move. All weights must be 1; for other weights, use `RendezvousHash` or `Maglev`.
  *
  * **Placement depends on the order of additions and removals**, not only on the list of nodes. Start a new process from
- * the `toJSON()` of another, and make the same changes in the same order everywhere.
+ * the `toJSON()` of another, and make the same changes in the same order everywhere. The constructor numbers the nodes
+ * in order of name, so grow a placement with `add`, never with a longer list.
  *
  * A lookup takes O(ln nodes), and longer after many removals. If most nodes are permanently gone, create a new
  * instance. The most loaded node has 1 % more keys than the average with ten nodes, and 3 % more with a hundred.
@@ -46,7 +47,6 @@ export class MementoHash extends BucketHash {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: MementoHashOptions = {}) {
     super('MementoHash', checkOptions('options', options).hash ?? hashKey32);
-    checkOptionKeysLite('MementoHash', options, 'hash');
     for (const node of this.checked(nodes)) this.name(this.addBucket(), node);
   }
 

@@ -1,6 +1,6 @@
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkNumber, checkOptions } from '../core/options.ts';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.ts';
-import { hashKey32, checkNotBigint, type KeyHash } from './key.ts';
+import { hashKey32, checkHash, type KeyHash } from './key.ts';
 import { LaidOut, type Layout } from './layout-hash.ts';
 import { derive32 } from './mix.ts';
 import { PointCache, type Points } from './points.ts';
@@ -39,7 +39,6 @@ export class MultiProbe extends LaidOut {
 
   constructor(nodes: NodesLike = [], options: MultiProbeOptions = {}) {
     const { probes = 21, hash = hashKey32 } = checkOptions('options', options);
-    checkOptionKeysLite('MultiProbe', options, 'probes hash');
     super(hash);
     this.#nodeHash = hash;
     this.#probes = checkNumber('probes', probes, { min: 1, max: 1024 });
@@ -59,7 +58,7 @@ export class MultiProbe extends LaidOut {
    */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
     const points = this.#pointCache.update(names, weights, (nodes, _, list) =>
-      nodes.forEach((name, node) => list.add(checkNotBigint(this.#nodeHash(name)), node)),
+      nodes.forEach((name, node) => list.add(checkHash(this.#nodeHash(name)), node)),
     );
     return new ProbeLayout(points, this.#probes);
   }

@@ -80,11 +80,6 @@ function radixSort(keys: Uint32Array, values: Uint32Array): [Uint32Array, Uint32
 /** Marks a removed node in the table from old to new node indexes that is passed to {@link Points.changed}. */
 const REMOVED = 0xffff_ffff;
 
-/** Splits values of the form `hash * 2^20 + node` into hashes and node numbers. */
-function unpack(packed: ArrayLike<number>): [Uint32Array, Uint32Array] {
-  return [Uint32Array.from(packed, (point) => point / 2 ** 20), Uint32Array.from(packed, (point) => point % 2 ** 20)];
-}
-
 /**
  * The points of a hash ring, in two typed arrays (8 bytes per point), with an index that speeds up searches (at most 2
  * more bytes per point).
@@ -100,11 +95,10 @@ export class Points {
   readonly #shift: number;
 
   /**
-   * @param points - the hashes, ascending; without `numbers` each is `hash * 2^20 + number of the node`
-   * @param numbers - the node number of each point, ascending where hashes are equal
+   * @param hashes - the hash of each point, ascending
+   * @param nodes - the node number of each point, ascending where hashes are equal
    */
-  constructor(points: Uint32Array | Float64Array, numbers?: Uint32Array) {
-    const [hashes, nodes] = numbers ? [points as Uint32Array, numbers] : unpack(points);
+  constructor(hashes: Uint32Array, nodes: Uint32Array) {
     const { length } = hashes;
     this.length = length;
     this.#hashes = hashes;

@@ -1,6 +1,6 @@
-import { checkOptionKeysLite, checkOptions } from '../core/options.ts';
+import { checkOptions } from '../core/options.ts';
 import type { NodesLike } from './consistent-hash.ts';
-import { hashKey32, checkNotBigint, type KeyHash } from './key.ts';
+import { hashKey32, checkHash, type KeyHash } from './key.ts';
 import { LaidOut, type Layout } from './layout-hash.ts';
 import { mix32 } from './mix.ts';
 
@@ -30,7 +30,6 @@ export class RendezvousHash extends LaidOut {
 
   constructor(nodes: NodesLike = [], options: RendezvousHashOptions = {}) {
     const { hash = hashKey32 } = checkOptions('options', options);
-    checkOptionKeysLite('RendezvousHash', options, 'hash');
     super(hash);
     this.#nodeHash = hash;
     this.addAll(nodes);
@@ -43,9 +42,9 @@ export class RendezvousHash extends LaidOut {
    * @internal
    */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
-    const hashes = Uint32Array.from(names, (name) => checkNotBigint(this.#nodeHash(name, 0)));
+    const hashes = Uint32Array.from(names, (name) => checkHash(this.#nodeHash(name, 0)));
     // A second hash separates nodes whose first hashes collide. Otherwise one of them would get no keys.
-    const offsets = Uint32Array.from(names, (name) => checkNotBigint(this.#nodeHash(name, 1)));
+    const offsets = Uint32Array.from(names, (name) => checkHash(this.#nodeHash(name, 1)));
     const hasEqualWeights = weights.every((weight) => weight === weights[0]);
     return hasEqualWeights
       ? new UnweightedLayout(hashes, offsets)

@@ -2,12 +2,10 @@
  * Hash rings. The base class `LaidOut` manages the node list. It calls `admit` to validate each new node, and
  * `layOut` to rebuild the ring after a change.
  */
-import { sum } from '../core/arithmetic.ts';
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.ts';
-import { warnOnce } from '../core/report.ts';
+import { checkNumber, checkOptions } from '../core/options.ts';
 import type { NodesLike } from './consistent-hash.ts';
-import { hashKey32, checkNotBigint, type KeyHash } from './key.ts';
+import { hashKey32, checkHash, type KeyHash } from './key.ts';
 import { LaidOut, type Layout } from './layout-hash.ts';
 import { hashSequence } from './hash-sequence.ts';
 import { PointCache, type PointList, type Points } from './points.ts';
@@ -63,10 +61,7 @@ export abstract class Ring extends LaidOut {
   }
 }
 
-/**
- * Looks up keys on the sorted points. If all weights are too small for a point, the ring is empty and lookups find no
- * node.
- */
+/** Looks up keys on the sorted points. */
 class RingLayout implements Layout {
   readonly #points: Points;
   readonly #skipsDuplicates: boolean;
@@ -115,22 +110,17 @@ export interface HashRingOptions {
   readonly hash?: KeyHash;
 }
 
-/**
- * If large weights would produce more virtual nodes than this, all counts are scaled down proportionally. The value is
- * Envoy's maximum ring size.
- */
+/** The most virtual nodes that weights above 1 may produce. The value is Envoy's maximum ring size. */
 const MAX_WEIGHTED_POINTS = 2 ** 23;
 /**
  * From this many virtual nodes per node, hashing them in one batch with `hashSequence` is faster than hashing each
  * separately.
  */
 const MIN_SEQUENCE_POINTS = 1024;
-/** If small weights leave every node with fewer virtual nodes than this, keys spread unevenly. */
-const FEW_POINTS = 40;
-
-function warnOfWeights(problem: string): void {
-  warnOnce(problem, 'ring-weights', () => `HashRing weights are too ${problem}; use weights near 1`);
-}
+/** The largest fraction by which rounding to whole virtual nodes may change a weight. */
+const MAX_ROUNDING = 0.25;
+/** With fewer virtual nodes than this, a node's share of the keys typically misses its weight by over a quarter. */
+const FEW_POINTS = 16;
 
 /**
  * A hash ring (Karger et al. 1997). **Start with this one.** When a node is added or removed, only its keys move.
@@ -138,12 +128,9 @@ function warnOfWeights(problem: string): void {
  * If the nodes' shares of the keys must differ by less than a few percent, use `Maglev` or `RendezvousHash`. To agree
  * with memcached clients, use `KetamaRing`.
  *
- * A node has `pointsPerNode` virtual nodes for each unit of weight. A weight too small for one virtual node counts as
- * 0, in `getN` too. If the total exceeds 8,388,608, weights become
- * relative shares instead. Most keys move once when the total crosses that limit. Above the limit, if weights are
- * unequal, adding or removing a node also moves a few keys between other nodes, and a node below 1/300 of the average
- * weight may get no keys. The ring warns once above the limit, and once if weights below 1 leave every node with fewer
- * than 40 virtual nodes.
+ * A node has `pointsPerNode` virtual nodes for each unit of weight, whatever the other weights are. So keep weights
+ * near 1. The ring refuses a weight that is too small to be rounded to whole virtual nodes, initial weights that all
+ * give fewer than 16, and weights above 1 that give more than 8,388,608 in total. `RendezvousHash` takes any weights.
  *
  * A lookup takes O(1), but the first one after a change takes O(virtual nodes). Uses 10 bytes per virtual node.
  *
@@ -156,35 +143,51 @@ export class HashRing extends Ring {
   /** @param nodes - a list of node names or `[name, weight]` pairs, or an object that maps names to weights */
   constructor(nodes: NodesLike = [], options: HashRingOptions = {}) {
     const { pointsPerNode = 160, hash = hashKey32 } = checkOptions('options', options);
-    checkOptionKeysLite('HashRing', options, 'pointsPerNode hash');
     super([], hash);
     this.#pointHash = hash;
     this.#pointsPerNode = checkNumber('pointsPerNode', pointsPerNode, { min: 1, max: 65_536 });
     this.addAll(nodes);
+    const heaviest = this.weightsByNode.values().reduce((a, b) => Math.max(a, b), 0);
+    if (
+      heaviest > 0 &&
+      this.weightsByNode.size > 1 &&
+      this.capacityCost(heaviest) < Math.min(FEW_POINTS, pointsPerNode)
+    )
+      throw new InvalidOptionError(
+        'the largest weight',
+        heaviest,
+        'near 1, or keys spread unevenly; scale all weights',
+      );
   }
 
-  /**
-   * Throws if adding this node would exceed the maximum number of virtual nodes. `usedCapacityWith` returns the node
-   * count including this node.
-   *
-   * @internal
-   */
+  /** The number of virtual nodes for a weight. @internal */
+  protected override capacityCost(weight: number): number {
+    return Math.round(weight * this.#pointsPerNode);
+  }
+
+  /** Throws if the ring cannot give this node the virtual nodes that its weight asks for. @internal */
   protected override admit(node: string, weight: number): void {
-    const count = this.usedCapacityWith(node, weight);
-    const max = Math.floor(MAX_POINTS / count);
-    if (this.#pointsPerNode > max)
-      throw new InvalidOptionError('pointsPerNode', this.#pointsPerNode, `at most ${max} for ${count} nodes`);
+    const pointsPerNode = this.#pointsPerNode;
+    const [exact, rounded] = [weight * pointsPerNode, this.capacityCost(weight)];
+    if (Math.abs(rounded - exact) > MAX_ROUNDING * exact) {
+      const allowed = `near a multiple of 1/${pointsPerNode}, one virtual node; raise it, or raise pointsPerNode`;
+      throw new InvalidOptionError(`weight of ${node}`, weight, allowed);
+    }
+    const count = this.weightsByNode.size + (this.weightsByNode.has(node) ? 0 : 1);
+    const total = this.usedCapacityWith(node, weight);
+    if (total > Math.max(MAX_WEIGHTED_POINTS, count * pointsPerNode)) {
+      const allowed = `lower: the weights give over ${MAX_WEIGHTED_POINTS} virtual nodes; divide them all by their mean`;
+      const error = new InvalidOptionError(`weight of ${node}`, weight, allowed);
+      throw rounded > MAX_WEIGHTED_POINTS ? error : Object.assign(error, { isFull: true });
+    }
+    if (total <= MAX_POINTS) return;
+    const allowed = `at most ${Math.floor(MAX_POINTS / count)} for ${count} nodes`;
+    throw new InvalidOptionError('pointsPerNode', pointsPerNode, allowed);
   }
 
   /** Returns the number of virtual nodes for each node. @internal */
   protected override sizes(weights: readonly number[]): readonly number[] {
-    const counts = weights.map((weight) => Math.round(weight * this.#pointsPerNode));
-    const unweightedTotal = weights.length * this.#pointsPerNode;
-    if (counts.every((count) => count < Math.min(FEW_POINTS, this.#pointsPerNode))) warnOfWeights('small');
-    if (sum(counts) <= Math.max(MAX_WEIGHTED_POINTS, unweightedTotal)) return counts;
-    warnOfWeights('large');
-    const total = sum(weights);
-    return weights.map((weight) => Math.round((weight / total) * unweightedTotal));
+    return weights.map((weight) => this.capacityCost(weight));
   }
 
   /** @internal */
@@ -193,7 +196,7 @@ export class HashRing extends Ring {
       const count = counts[index]!;
       if (count >= MIN_SEQUENCE_POINTS && this.#pointHash === hashKey32)
         points.addAll(hashSequence(`${node}#`, count), index);
-      else for (let i = 0; i < count; i++) points.add(checkNotBigint(this.#pointHash(`${node}#${i}`)), index);
+      else for (let i = 0; i < count; i++) points.add(checkHash(this.#pointHash(`${node}#${i}`)), index);
     });
   }
 }

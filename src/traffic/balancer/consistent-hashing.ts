@@ -22,7 +22,7 @@ export interface ConsistentHashingOptions<Context> {
   /**
    * Creates the hashing algorithm that maps keys to servers.
    *
-   * @defaultValue `(nodes) => new HashRing(nodes)`: its lookups are O(1), it accepts any weights, and a change to one
+   * @defaultValue `(nodes) => new HashRing(nodes)`: its lookups are O(1), it takes weights near 1, and a change to one
    * server moves only keys to or from that server
    */
   readonly hash?: (nodes: readonly WeightedNode[]) => ConsistentHash;
@@ -80,6 +80,8 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   readonly #fallback: Balancer<Context>;
   /** The weight of each server in the hash. It differs from the server's own weight only while that is 0. */
   readonly #hashWeights = new Map<string, number>();
+  /** The weight in the hash of a server that is added with weight 0. A hash may refuse one far from the others. */
+  #drainingWeight: number;
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike, options: ConsistentHashingOptions<Context>) {
@@ -94,8 +96,9 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
       epsilon === undefined ? epsilon : checkNumber('epsilon', epsilon, { min: 0, max: 1000, integer: false });
     this.#fallback = checkEmpty('fallback', fallback, 'an empty balancer; servers are added to it for you');
     const list = checkNodes(nodes);
+    this.#drainingWeight = medianWeight(list.map(([, weight]) => weight));
     // Pass all nodes at once, since placement in some algorithms depends on insertion order.
-    this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, weight || 1]));
+    this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, weight || this.#drainingWeight]));
     const allowed = 'a ConsistentHash with the given nodes, such as new HashRing(nodes)';
     const isHash = typeof (this.#hash as Partial<ConsistentHash> | undefined)?.add === 'function';
     if (isHash) for (const [node, weight] of list) this.add(node, weight);
@@ -109,7 +112,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     const before = this.memberOf(node)?.weight;
     this.#fallback.add(node, weight);
     try {
-      this.#setHashWeight(node, weight || (this.#hashWeights.get(node) ?? 1));
+      this.#setHashWeight(node, weight || (this.#hashWeights.get(node) ?? this.#drainingWeight));
     } catch (error) {
       if (before === undefined) this.#fallback.remove(node);
       else this.#fallback.add(node, before);
@@ -181,9 +184,11 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
    */
   protected override changed(): void {
     const members = [...this.members()];
-    const weights = members.map(({ weight }) => weight).filter((weight) => weight > 0);
-    const median = weights.sort((a, b) => a - b)[weights.length >> 1]!;
-    for (const { node, weight } of members) if (weight === 0) this.#setHashWeight(node, median);
+    this.#drainingWeight = medianWeight(
+      members.map(({ weight }) => weight),
+      this.#drainingWeight,
+    );
+    for (const { node, weight } of members) if (weight === 0) this.#setHashWeight(node, this.#drainingWeight);
   }
 
   #setHashWeight(node: string, weight: number): void {
@@ -252,4 +257,10 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     if (this.memberOf(member.node) !== member) return; // the server was removed
     setReasons(this.#fallback, member.node, member.reasons | (this.#isFree(member) ? 0 : FULL));
   }
+}
+
+/** The median of the weights above 0. */
+function medianWeight(weights: readonly number[], otherwise = 1): number {
+  const positive = weights.filter((weight) => weight > 0).sort((a, b) => a - b);
+  return positive[positive.length >> 1] ?? otherwise;
 }

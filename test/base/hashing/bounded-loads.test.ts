@@ -167,9 +167,8 @@ it.each<[string, (loads: BoundedLoads) => unknown, Record<string, number>]>([
   expect(Object.fromEntries(loads.loads)).toEqual(expected);
 });
 
-it('`BoundedLoads` assigns no keys to an added node whose weight rounds to zero', () => {
-  const placement = (nodes: Nodes) => new HashRing(nodes, { pointsPerNode: 1 });
-  const loads = new BoundedLoads(['a'], { epsilon: 0, placement });
-  loads.add('light', 0.4);
-  for (let i = 0; i < 10; i++) expect(loads.acquire('key')?.node).toBe('a');
+it('`BoundedLoads` stays unchanged when its placement refuses a weight', () => {
+  const loads = new BoundedLoads(['a']);
+  expect(() => loads.add('light', 0.001)).toThrow('weight of light is 0.001');
+  expect([...loads.loads.keys()]).toEqual(['a']);
 });

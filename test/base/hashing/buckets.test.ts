@@ -314,3 +314,10 @@ it.each([
   hash.remove('a');
   expect(state).toEqual(copy);
 });
+
+it.each([
+  [AnchorHash, new AnchorHash(['a'], { capacity: 2 })],
+  [MementoHash, new MementoHash(['a'])],
+])('`from` refuses a state with an unknown key (%#)', (Algorithm, hash) => {
+  expect(() => Algorithm.from({ ...hash.toJSON(), weights: [2] })).toThrow('"weights" is not one of its keys');
+});

@@ -64,9 +64,9 @@ export function consistentHashSuite(name: string, guarantees: HashGuarantees): v
     it('restores the previous placement when an added node is removed', () => {
       const hash = make(names(10));
       const before = placementsOf(hash);
-      hash.add('10.0.0.99:7000');
+      hash.add('10.0.1.0:7000');
       expect(placementsOf(hash)).not.toEqual(before);
-      expect(hash.remove('10.0.0.99:7000')).toBe(true);
+      expect(hash.remove('10.0.1.0:7000')).toBe(true);
       expect(placementsOf(hash)).toEqual(before);
     });
 
@@ -140,9 +140,9 @@ function minimalSuite({ make }: HashGuarantees): void {
       fc.property(size, fc.nat(), (count, which) => {
         const hash = make(names(count));
         const before = placementsOf(hash);
-        hash.add('10.0.0.99:7000');
-        expect(placementsOf(hash).filter((node, i) => node !== before[i] && node !== '10.0.0.99:7000')).toEqual([]);
-        hash.remove('10.0.0.99:7000');
+        hash.add('10.0.1.0:7000');
+        expect(placementsOf(hash).filter((node, i) => node !== before[i] && node !== '10.0.1.0:7000')).toEqual([]);
+        hash.remove('10.0.1.0:7000');
         const gone = names(count)[which % count]!;
         hash.remove(gone);
         expect(placementsOf(hash).filter((node, i) => node !== before[i] && before[i] !== gone)).toEqual([]);

@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { BoundedLoads, hashKey32, HashRing, type Key, NginxRing, type WeightedNode } from 'quorate/hashing';
+import {
+  BoundedLoads,
+  hashKey32,
+  HashRing,
+  type Key,
+  NginxRing,
+  RendezvousHash,
+  type WeightedNode,
+} from 'quorate/hashing';
 import { isThorough } from '../../support/budget.ts';
 import { names } from './moved-keys.ts';
 
@@ -7,32 +15,19 @@ const weighted = (weight: number, count = 3): WeightedNode[] => names(count).map
 const keys = Array.from({ length: 5000 }, (_, i) => `key-${i}`);
 
 describe('a HashRing with heavy weights', () => {
-  it.each([65_535, 1e9, Number.MAX_SAFE_INTEGER])('treats equal weights of %d like weights of 1', (weight) => {
-    const [heavy, light] = [new HashRing(weighted(weight)), new HashRing(names(3))];
-    expect(heavy.points).toBe(480);
-    expect(keys.map((key) => heavy.get(key))).toEqual(keys.map((key) => light.get(key)));
+  it.each([65_535, 1e9, Number.MAX_SAFE_INTEGER])('refuses weights of %d, and names the remedy', (weight) => {
+    expect(() => new HashRing(weighted(weight))).toThrow('divide them all by their mean');
   });
 
-  it('scales the weights down to an average of 160 virtual nodes per node', () => {
-    const ring = new HashRing([
-      ['a', 60_000],
-      ['b', 30_000],
-      ['c', 30_000],
-    ]);
-    expect(ring.points).toBe(480);
-    expect(ring.getN('key', 3)).toHaveLength(3);
-    ring.remove('a');
-    expect(ring.points).toBe(320);
-  });
-
-  it.runIf(isThorough)('does not scale weights until the ring exceeds 2^23 virtual nodes', () => {
+  it('refuses the node that would exceed 2^23 virtual nodes, until another one leaves', () => {
     const ring = new HashRing(weighted(2 ** 15, 2), { pointsPerNode: 128 });
-    expect(ring.points).toBe(2 ** 23);
+    expect(() => ring.add('one more')).toThrow('weight of one more is 1; it must be lower');
+    expect(ring.nodes).toEqual(names(2));
+    ring.remove(names(2)[0]!);
     ring.add('one more');
-    expect(ring.points).toBe(3 * 128);
   });
 
-  it.runIf(isThorough)('never scales weights of 1 or less, however many nodes there are', () => {
+  it.runIf(isThorough)('accepts weights of 1 or less, however many nodes there are', () => {
     const ring = new HashRing([...names(130), ['light', 0.5]], { pointsPerNode: 65_536, hash: cheapHash() });
     expect(ring.points).toBe(130.5 * 65_536);
   });
@@ -70,7 +65,7 @@ describe('an NginxRing with heavy weights', () => {
 });
 
 it('BoundedLoads spreads load evenly with very large equal weights', () => {
-  const bounded = new BoundedLoads(weighted(1e9), { epsilon: 0 });
+  const bounded = new BoundedLoads(weighted(1e9), { epsilon: 0, placement: (nodes) => new RendezvousHash(nodes) });
   for (let i = 0; i < 30; i++) bounded.acquire('hot');
   expect([...bounded.loads.values()]).toEqual([10, 10, 10]);
 });

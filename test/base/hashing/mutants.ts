@@ -3,13 +3,6 @@ import type { Mutant } from '../../support/mutants.ts';
 /** Known bugs of consistent hashing and sharding implementations. Each must be caught by its suite. */
 export const hashingMutants: readonly Mutant[] = [
   {
-    name: 'always assigns virtual nodes by share of the total weight',
-    suite: 'test/base/hashing/ring.test.ts',
-    file: 'base/hashing/ring.ts',
-    find: '    if (sum(counts) <= Math.max(MAX_WEIGHTED_POINTS, unweightedTotal)) return counts;\n',
-    replace: '',
-  },
-  {
     name: 'lays nodes out in insertion order',
     suite: 'test/base/hashing/maglev.test.ts',
     file: 'base/hashing/layout-hash.ts',
@@ -41,8 +34,8 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'does not convert a negative hash to unsigned',
     suite: 'test/base/hashing/buckets.test.ts',
     file: 'base/hashing/lookup-hash.ts',
-    find: 'return toUint32(hash(key));',
-    replace: 'return hash(key);',
+    find: 'checkHash(hash(toKey(key)))',
+    replace: 'hash(toKey(key))',
   },
   {
     name: 'treats libketama weights as absolute multipliers instead of shares',
@@ -153,8 +146,8 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'a hash that returns a non-number places all keys on one node',
     suite: 'test/base/hashing/wrong-functions.test.ts',
     file: 'base/hashing/key.ts',
-    find: 'if (bits === 0) reportAccidentalZero(value, name, remedy);',
-    replace: '',
+    find: 'if (Number.isInteger(value)) return',
+    replace: 'return',
   },
   {
     name: 'maps with different seeds count as having the same shards',
@@ -197,13 +190,6 @@ export const hashingMutants: readonly Mutant[] = [
     file: 'base/hashing/lookup-hash.ts',
     find: 'hash(toKey(key))',
     replace: 'hash(key as Key)',
-  },
-  {
-    name: 'passes a string to a numeric hash function',
-    suite: 'test/conventions/mistakes.test.ts',
-    file: 'base/hashing/lookup-hash.ts',
-    find: 'hash(key as Key)',
-    replace: 'hash(toKey(key))',
   },
   {
     name: 'mistakes a promise of nodes for an empty object of weights',

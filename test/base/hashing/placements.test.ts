@@ -10,7 +10,7 @@ import {
   RendezvousHash,
   type ConsistentHash,
 } from 'quorate/hashing';
-import { ShardMap } from 'quorate/hashing/sharding';
+import { rebalance, ShardMap } from 'quorate/hashing/sharding';
 
 // Processes of different versions share caches and shards. If these checksums change, an upgrade will move keys.
 const nodes = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
@@ -37,4 +37,46 @@ it.each<[string, () => ConsistentHash, number]>([
 it('a shard map places keys as version 0.2.0 does', () => {
   const map = ShardMap.byHash(13);
   expect(checksumOf(keys.map((key) => map.locate(key).id))).toBe(1_360_134_833);
+});
+
+// Each checksum is the placement by version 1.1.0 of nodes that are refused. The changelog gives these steps.
+const meanMb = (16_384 + 32_768 + 24_000) / 3;
+it.each<[string, () => ConsistentHash, number]>([
+  [
+    'MementoHash, for a JumpHash of unpadded names',
+    () => new MementoHash(Array.from({ length: 12 }, (_, i) => `shard-${i}`)),
+    724_504_631,
+  ],
+  [
+    'dividing by the mean, for a ring of large weights',
+    () => new HashRing({ a: 16_384 / meanMb, b: 32_768 / meanMb, c: 24_000 / meanMb }),
+    117_121_675,
+  ],
+  [
+    'rounding to 1/160, for ring weights of 0.004, 0.009 and 0.001',
+    () => new HashRing({ a: 1, b: 1 / 160, c: 1 / 160, d: 0 }),
+    145_152_333,
+  ],
+  [
+    'a lower `pointsPerNode`, for ring weights of 0.02, 0.05 and 0.03',
+    () => new HashRing({ a: 3 / 8, b: 1, c: 5 / 8 }, { pointsPerNode: 8 }),
+    1_217_402_774,
+  ],
+  [
+    'the weight of 3/4 of a slot, for a Maglev weight of 1',
+    () => new Maglev({ a: 1000, b: 500, c: 11 }, { tableSize: 101 }),
+    2_187_381_269,
+  ],
+])('%s, keeps the placement of version 1.1.0', (_, make, sum) => {
+  const hash = make();
+  expect(checksumOf(keys.map((key) => [hash.get(key), hash.getN(key, 3)]))).toBe(sum);
+});
+
+it('`rebalance` places a new map as version 1.1.0 does, without replicas and with balanced zones', () => {
+  const empty = ShardMap.byHash(40);
+  const plans = [
+    rebalance(empty, ['a', 'b', 'c', 'd', 'e']),
+    rebalance(empty, ['a1', 'a2', 'b1', 'b2', 'c1'], { replicas: 2, zoneOf: (node) => node[0]! }),
+  ];
+  expect(plans.map((plan) => checksumOf(empty.move(plan).shards))).toEqual([2_560_521_324, 140_986_215]);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PointList, Points } from '../../../src/base/hashing/points.ts';
+import { PointList } from '../../../src/base/hashing/points.ts';
 
 function nodesOf(points: readonly (readonly [hash: number, node: number])[]): number[] {
   const list = new PointList();
@@ -26,9 +26,4 @@ it('PointList orders equal hashes by node index, regardless of insertion order',
       [7, 2],
     ]),
   ).toEqual([2, 1, 2, 3]);
-});
-
-it('Points accepts a hash and a node index packed into one number', () => {
-  const points = new Points(Float64Array.of(5 * 2 ** 20 + 2, (2 ** 32 - 1) * 2 ** 20 + 7));
-  expect([points.node(0), points.node(1), points.next(6), points.next(5)]).toEqual([2, 7, 1, 0]);
 });

@@ -54,8 +54,8 @@ describe('a ring', () => {
     expect(['high', 'last'].map((key) => ring.get(key))).toEqual(['b', 'a']);
   });
 
-  it('has no virtual nodes when it is empty or all weights round to zero', () => {
-    const ring = new HashRing([['a', 0.001]]);
+  it('has no virtual nodes when it is empty or all weights are zero', () => {
+    const ring = new HashRing([['a', 0]]);
     expect([ring.points, ring.get('key'), ring.getN('key', 1)]).toEqual([0, undefined, []]);
     ring.add('a');
     expect(ring.points).toBe(160);

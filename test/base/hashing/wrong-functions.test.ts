@@ -2,16 +2,14 @@ import { expect, it } from 'vitest';
 import { ConsistentHashing } from 'quorate/balancer';
 import * as hashing from 'quorate/hashing';
 import { ShardMap } from 'quorate/hashing/sharding';
-import { catchWarnings } from '../../support/warnings.ts';
 
 const nodes = ['a', 'b', 'c'];
 const { HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, MultiProbe } = hashing;
 
 it.each([HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, MultiProbe])(
-  '%o throws if `hash` returns a non-number, instead of placing all keys on one node',
+  '%o throws if `hash` returns no integer, instead of placing all keys on one node',
   (Algorithm) => {
-    catchWarnings();
-    for (const wrong of [undefined, 'x', Promise.resolve(1)]) {
+    for (const wrong of [undefined, 'x', '7', NaN, 0.5, 1.5, Promise.resolve(1)]) {
       const place = (): unknown => new Algorithm(nodes, { capacity: 9, hash: () => wrong as never }).get('key');
       expect(place).toThrow(/^the result of hash is .*; it must be a whole number from 0 to 2\^32 - 1/);
     }

@@ -58,14 +58,14 @@ function placementMistakes(make: PlacementFactory): Mistake[] {
   ];
 }
 
-/** A custom hash must receive numeric keys unconverted, or its keys would move. */
+/** A custom hash receives numeric keys as strings, as its type says. */
 function numericKeyCase(lookUp: (hash: KeyHash, key: KeyLike) => unknown): Mistake {
   const seenBy = (key: KeyLike): unknown => {
     let last: unknown;
     lookUp((given, seed) => hashKey32((last = given), seed), key);
     return last;
   };
-  return ['numbers for a hash of numbers', () => [0, 42, 7n].map(seenBy), { gives: [0, 42, 7n] }];
+  return ['numbers for a custom hash', () => [0, 42, 7n].map(seenBy), { gives: ['0', '42', '7'] }];
 }
 
 function customHashMistakes(make: PlacementFactory): Mistake[] {
@@ -75,21 +75,19 @@ function customHashMistakes(make: PlacementFactory): Mistake[] {
     ...functionMistakes((hash) => make(nodes, { hash }).get('k'), 'hash is'),
     ['a number as a hash of text', () => make(nodes, { hash: ofText }).get(42), { gives: make(nodes).get('42') }],
     numericKeyCase((hash, key) => make(nodes, { hash }).get(key)),
-    ['a hash that returns NaN', () => make(nodes, { hash: () => NaN }).get('k'), { warns: 'hash is NaN' }],
-    ['a hash that returns a fraction', () => make(nodes, { hash: () => 0.3 }).get('k'), { warns: 'hash is 0.3' }],
+    ['a hash that returns NaN', () => make(nodes, { hash: () => NaN }).get('k'), { refused: 'hash is NaN' }],
+    ['a hash that returns a fraction', () => make(nodes, { hash: () => 0.3 }).get('k'), { refused: 'hash is 0.3' }],
   ];
 }
 
 function hashMistakes(hash: (key: KeyLike, seed?: number) => unknown): Mistake[] {
   return [
     ...keyMistakes(hash),
-    ['a string as a seed is reported', () => hash('k', untyped('x')), { warns: 'counts as 0' }],
-    ['a string as a seed moves no key', () => hash('k', untyped('x')), { gives: hash('k') }],
-    ['digits as a seed', () => hash('k', untyped('7')), { gives: hash('k', 7) }],
     ['a negative seed', () => hash('k', -1), { gives: hash('k', 2 ** 32 - 1) }],
-    ...[NaN, 0.5, 2 ** 32].flatMap((seed): Mistake[] => [
-      [`the seed ${seed} is reported`, () => hash('k', seed), { warns: `seed is ${seed}` }],
-      [`the seed ${seed} moves no key`, () => hash('k', seed), { gives: hash('k') }],
+    ...['x', '7', null, NaN, 0.5, 2 ** 32].map((seed): Mistake => [
+      `the seed ${inspect(seed)}`,
+      () => hash('k', untyped(seed)),
+      { refused: 'seed is' },
     ]),
   ];
 }

@@ -244,14 +244,8 @@ describe('ConsistentHashing', () => {
     expect([...counts.keys()]).toEqual(new HashRing(NAMES).getN('hot', 5));
   });
 
-  it('picks a node with a near-zero weight only when no other node is available', () => {
-    const balancer = hashing([
-      ['a', 1],
-      ['light', 0.001],
-    ]);
-    expect(new Set(KEYS.map((key) => balancer.pick(key).node))).toEqual(new Set(['a']));
-    balancer.setAvailable('a', false);
-    expect(balancer.pick('key-1').node).toBe('light');
+  it('refuses a weight that its ring cannot follow', () => {
+    expect(() => hashing(Object.entries({ a: 1, light: 0.001 }))).toThrow('weight of light is 0.001');
   });
 
   it('places keys identically whether a node starts with weight 0 or is set to 0 later', () => {

@@ -11,8 +11,8 @@ export interface Move {
   readonly from: string | null;
   readonly to: string | null;
   /**
-   * The shard's nodes after all its moves, primary first. Only plans made with `matchOrder` or `balancePrimaries` have
-   * it. If `from` and `to` are both null, the move only changes the order.
+   * The shard's nodes after all its moves, primary first. The plans of `rebalance` have it, and those of `planMoves`
+   * with `matchOrder`. If `from` and `to` are both null, the move only changes the order.
    */
   readonly nodeOrder?: readonly string[];
 }

@@ -5,8 +5,7 @@
  */
 import { greatestCommonDivisor, sum } from '../../core/arithmetic.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
-import { checkBoolean, checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../../core/options.ts';
-import { warnOnce } from '../../core/report.ts';
+import { checkBoolean, checkFunction, checkNumber, checkOptions } from '../../core/options.ts';
 import { checkNodes, type NodesLike } from '../consistent-hash.ts';
 import { derive32 } from '../mix.ts';
 import { FlowNetwork } from './flow.ts';
@@ -21,9 +20,10 @@ const MAX_PAIRS = 2 ** 22;
 /** Options of {@link rebalance}. */
 export interface RebalanceOptions {
   /**
-   * How many replicas each shard has. Pass it if a move may be unfinished, since that shard has extra ones.
+   * How many replicas each shard has. It is required if the shards have different numbers, as during a move or after
+   * the loss of a node.
    *
-   * @defaultValue the highest number of replicas that any shard has now; 1 if there are none
+   * @defaultValue the number of replicas that the placed shards have; 1 if there are none
    */
   readonly replicas?: number;
   /**
@@ -32,13 +32,6 @@ export interface RebalanceOptions {
    * @defaultValue no zones
    */
   readonly zoneOf?: (node: string) => string;
-  /**
-   * Also spreads the primaries: with three replicas, each node is the primary of a third of its shards. It also varies
-   * which nodes hold new replicas together. Recommended with `zoneOf`, where many nodes otherwise get no primary.
-   *
-   * @defaultValue false
-   */
-  readonly balancePrimaries?: boolean;
 }
 
 /** Options of {@link planMoves}. */
@@ -57,7 +50,7 @@ export interface PlanMovesOptions {
  * @throws InvalidOptionError if the two maps do not have the same shards
  */
 export function planMoves(from: ShardMap, to: ShardMap, options: PlanMovesOptions = {}): Move[] {
-  const { matchOrder = false } = checkOptionKeysLite('planMoves', checkOptions('options', options), 'matchOrder');
+  const { matchOrder = false } = checkOptions('options', options);
   checkMap('from', from);
   checkMap('to', to);
   if (!from.hasSameShards(to))
@@ -71,7 +64,11 @@ export function planMoves(from: ShardMap, to: ShardMap, options: PlanMovesOption
  * nodes and, if possible, in different zones. Use it to place a new map, to add, drain (weight 0) or remove nodes, and
  * to change the number of replicas. Equal inputs give equal plans everywhere.
  *
- * It ignores the size and load of shards and, without `balancePrimaries`, which replica is the primary. With 100 nodes,
+ * The plan also spreads the primaries: with three replicas, each node is the primary of a third of its shards. A move
+ * whose `from` and `to` are both null only changes a primary, and copies nothing.
+ *
+ * A node's share is rounded to whole replicas, and the rules for nodes and zones come before the weights: no weight
+ * gives a node two replicas of a shard. The plan ignores the size and load of shards. With 100 nodes,
  * it takes 40 ms for 1,024 shards and half a second for 16,384. If shards times nodes exceeds 4,194,304, a plan may
  * copy a few more replicas than necessary.
  *
@@ -81,10 +78,7 @@ export function planMoves(from: ShardMap, to: ShardMap, options: PlanMovesOption
  */
 export function rebalance(map: ShardMap, nodes: NodesLike, options: RebalanceOptions = {}): Move[] {
   checkOptions('options', options);
-  checkOptionKeysLite('rebalance', options, 'replicas zoneOf balancePrimaries');
   checkMap('map', map);
-  const { balancePrimaries = false } = options;
-  checkBoolean('balancePrimaries', balancePrimaries);
   const replicas = checkNumber('replicas', options.replicas ?? defaultReplicas(map), { min: 1, max: MAX_REPLICAS });
   const targetNodes = targetNodesOf(nodes, options.zoneOf);
   if (targetNodes.length < replicas)
@@ -93,22 +87,18 @@ export function rebalance(map: ShardMap, nodes: NodesLike, options: RebalanceOpt
       replicas,
       `at most ${targetNodes.length}, the number of nodes with a weight above 0`,
     );
-  const targets = new PlacementSolver(map, replicas, targetNodes, balancePrimaries).targets();
+  const targets = new PlacementSolver(map, replicas, targetNodes).targets();
   const moves = map.shards.flatMap(({ id, nodes: before }, i) => movesBetween(id, before, targets[i]!));
-  if (!balancePrimaries) return moves;
   const ordered = withEvenPrimaries(map.shards, map.move(moves).shards);
   return map.shards.flatMap(({ id, nodes: before }, i) => orderedMovesBetween(id, before, ordered[i]!));
 }
 
-/** The highest replica count of any shard. Warns if most placed shards have fewer, as after an unfinished move. */
+/** The replica count of the placed shards. If they differ, an unfinished copy looks the same as a lost replica. */
 function defaultReplicas({ shards }: ShardMap): number {
-  const counts = shards.map(({ nodes }) => nodes.length).filter((count) => count > 0);
-  const highest = counts.reduce((a, b) => Math.max(a, b), 1);
-  if (counts.filter((count) => count < highest).length > counts.length / 2) {
-    const message = `rebalance gives every shard ${highest} replicas, although most have fewer; pass the option replicas`;
-    warnOnce(message, 'invalid-option', () => message);
-  }
-  return highest;
+  const counts = [...new Set(shards.map(({ nodes }) => nodes.length))].filter((count) => count > 0);
+  if (counts.length <= 1) return counts[0] ?? 1;
+  const allowed = `given, since the shards have from ${Math.min(...counts)} to ${Math.max(...counts)} replicas`;
+  throw new InvalidOptionError('replicas', undefined, allowed);
 }
 
 interface TargetNode {
@@ -144,10 +134,8 @@ class PlacementSolver {
   readonly #nodes: readonly TargetNode[];
   readonly #zones: readonly Zone[];
   readonly #shares: readonly number[];
-  readonly #shufflesCandidates: boolean;
 
-  constructor(map: ShardMap, replicas: number, nodes: readonly TargetNode[], shufflesCandidates: boolean) {
-    this.#shufflesCandidates = shufflesCandidates;
+  constructor(map: ShardMap, replicas: number, nodes: readonly TargetNode[]) {
     this.#map = map;
     this.#replicas = replicas;
     this.#nodes = nodes;
@@ -178,7 +166,7 @@ class PlacementSolver {
     const network = this.#createNetwork(candidates);
     const { edgesByShard, optionalEdges } = this.#connect(
       network,
-      this.#shufflesCandidates ? candidates.map(shuffleCandidates) : candidates,
+      this.#zones.length > 1 ? candidates.map(shuffleCandidates) : candidates,
     );
     const total = candidates.length * this.#replicas;
     // The plan is fair only if the flow fills the minimum share of every node and zone. That is always possible if

@@ -1,6 +1,6 @@
 import { sum } from '../../core/arithmetic.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
-import { checkList, checkNumber, checkOptionKeysLite } from '../../core/options.ts';
+import { checkList, checkNumber } from '../../core/options.ts';
 import { reorder, type Move } from './move.ts';
 import { MAX_REPLICAS } from './shard-map-json.ts';
 import { checkMap, type ShardMap } from './shard-map.ts';
@@ -85,7 +85,6 @@ export class Rebalancer {
   #map: ShardMap;
 
   constructor(map: ShardMap, moves: readonly Move[], options: RebalancerOptions = {}) {
-    checkOptionKeysLite('Rebalancer', options, 'maxConcurrentMoves maxMovesPerNode maxAttempts');
     const { maxMovesPerNode = 2, maxConcurrentMoves = Math.max(8, maxMovesPerNode), maxAttempts = 3 } = options;
     checkNumber('maxMovesPerNode', maxMovesPerNode, { min: 1 });
     checkNumber('maxConcurrentMoves', maxConcurrentMoves, { min: 1 });

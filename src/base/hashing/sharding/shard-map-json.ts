@@ -2,7 +2,8 @@
  * Converts a shard map to JSON and back. A map's `epoch` is its version number, and `by` says whether keys are divided
  * by hash or by range.
  */
-import { MalformedError } from '../../core/errors.ts';
+import { describeValue, MalformedError } from '../../core/errors.ts';
+import { findUnknownKey } from '../../core/unknown-keys.ts';
 import { compareKeys, HashPartition, isSplitKey, MAX_SHARDS, RangePartition, type Partition } from './partition.ts';
 
 /** A {@link ShardMap} as plain data. Shards name their nodes by the index in `nodes`. */
@@ -65,7 +66,7 @@ export function formatShardMap({ epoch, partition, replicas }: ShardMapParts): S
   return { epoch, by: 'range', nextId: partition.nextId, nodes, shards };
 }
 
-/** Validates untrusted input; unknown fields are ignored. @throws MalformedError */
+/** Validates untrusted input, and refuses unknown keys. @throws MalformedError */
 export function parseShardMap(value: unknown): ShardMapParts {
   const map = parseObject(value, 'a shard map');
   const epoch = parseInteger(map.epoch, 'epoch', 1, MAX_EPOCH);
@@ -75,11 +76,14 @@ export function parseShardMap(value: unknown): ShardMapParts {
   const names = nodes as string[];
   const shards = parseList(map.shards, 'shards', 1, MAX_SHARDS);
   if (map.by === 'hash') {
+    checkKeys(map, 'a shard map by hash', 'epoch by seed nodes shards');
     const partition = new HashPartition(shards.length, parseInteger(map.seed, 'seed', 0, 2 ** 32 - 1));
     return { epoch, partition, replicas: shards.map((shard, i) => parseReplicas(shard, `shards[${i}]`, names)) };
   }
   if (map.by !== 'range') return fail('by', '"hash" or "range"');
+  checkKeys(map, 'a shard map by range', 'epoch by nextId nodes shards');
   const records = shards.map((shard, i) => parseObject(shard, `shards[${i}]`));
+  records.forEach((shard, i) => checkKeys(shard, `shards[${i}]`, 'id start nodes'));
   const partition = parseRanges(records, parseInteger(map.nextId, 'nextId', 1, MAX_EPOCH));
   const replicas = records.map((shard, i) => parseReplicas(shard.nodes, `shards[${i}].nodes`, names));
   return { epoch, partition, replicas };
@@ -108,6 +112,11 @@ function parseReplicas(value: unknown, field: string, nodes: readonly string[]):
 function parseObject(value: unknown, field: string): Record<string, unknown> {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
   return fail(field, 'an object');
+}
+
+function checkKeys(object: object, field: string, keys: string): void {
+  const key = findUnknownKey(object, keys);
+  if (key !== undefined) fail(field, `without ${describeValue(key)}; its keys are ${keys.replaceAll(' ', ', ')}`);
 }
 
 function parseList(value: unknown, field: string, min: number, max: number): readonly unknown[] {

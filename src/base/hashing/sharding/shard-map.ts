@@ -1,6 +1,6 @@
 import { isInstance, sharedSymbol } from '../../core/copies.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
-import { checkFunction, checkList, checkNumber, checkOptionKeysLite } from '../../core/options.ts';
+import { checkFunction, checkList, checkNumber } from '../../core/options.ts';
 import type { KeyLike } from '../key.ts';
 import { applyMove, type Move } from './move.ts';
 import {
@@ -86,7 +86,7 @@ export class ShardMap {
    * @throws InvalidOptionError
    */
   static byHash(count: number, options: HashShardMapOptions = {}): ShardMap {
-    const { seed = 1 } = checkOptionKeysLite('ShardMap.byHash', options, 'seed');
+    const { seed = 1 } = options;
     checkNumber('count', count, { min: 1, max: MAX_SHARDS });
     checkNumber('seed', seed, { min: 0, max: 2 ** 32 - 1 });
     const partition = new HashPartition(count, seed);
@@ -111,7 +111,7 @@ export class ShardMap {
   }
 
   /**
-   * Restores a map from the result of `toJSON`. Validates untrusted input. O(shards).
+   * Restores a map from the result of `toJSON`. Validates untrusted input, and refuses unknown keys. O(shards).
    *
    * @throws MalformedError
    */

@@ -2,7 +2,6 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planMoves, rebalance, Rebalancer, ShardMap, type Move, type MoveStep } from 'quorate/hashing/sharding';
 import { budget } from '../../../support/budget.ts';
-import { catchWarnings } from '../../../support/warnings.ts';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => String(i));
 const zoneOf = (node: string): string => String(Number(node) % 3);
@@ -27,7 +26,7 @@ const scenarios = fc
   .map(({ start, chosen, planner, isOrdered, nodes, replicas, ...rest }) => {
     const plan =
       planner === 'rebalance'
-        ? rebalance(start, nodes, { replicas, zoneOf, balancePrimaries: isOrdered })
+        ? rebalance(start, nodes, { replicas, zoneOf })
         : planMoves(start, chosen, { matchOrder: isOrdered });
     return { ...rest, start, plan: JSON.parse(JSON.stringify(plan)) as Move[], target: start.move(plan) };
   });
@@ -100,8 +99,8 @@ describe('a plan', () => {
   });
 });
 
-describe('`rebalance` with `balancePrimaries`', () => {
-  const options = { replicas: 3, zoneOf, balancePrimaries: true };
+describe('`rebalance` with zones', () => {
+  const options = { replicas: 3, zoneOf };
   const empty = ShardMap.byHash(72);
 
   it('evens out the primaries as nodes come and go, and then plans no further move', () => {
@@ -115,7 +114,7 @@ describe('`rebalance` with `balancePrimaries`', () => {
   });
 
   it('copies nothing if only the primaries are uneven', () => {
-    const map = empty.move(rebalance(empty, names(9), { replicas: 3, zoneOf }));
+    const map = empty.move(rebalance(empty, names(9), options)).assignEach(({ nodes }) => nodes.toSorted());
     expect(new Set(rebalance(map, names(9), options).map(({ to }) => to))).toEqual(new Set([null]));
   });
 
@@ -126,14 +125,12 @@ describe('`rebalance` with `balancePrimaries`', () => {
   });
 });
 
-it('`rebalance` without `replicas` warns if it raises the replica count of most shards', () => {
-  const warnings = catchWarnings();
-  const unfinished = onNodes([['0'], ['0'], ['0', '1']]);
-  rebalance(unfinished, names(2), { replicas: 1 });
-  rebalance(onNodes([['0'], []]), names(2));
-  expect(warnings).toEqual([]);
-  rebalance(unfinished, names(2));
-  expect(warnings).toMatchObject([{ code: 'invalid-option' }]);
+it.each([
+  ['an extra replica', [['0'], ['0'], ['0', '1']]],
+  ['a lost replica', [['0'], ['1', '0'], ['0', '1']]],
+])('`rebalance` requires `replicas` if a shard has %s', (_, lists) => {
+  expect(() => rebalance(onNodes(lists), names(2))).toThrow('replicas is undefined; it must be given');
+  expect(() => rebalance(onNodes(lists), names(2), { replicas: 1 })).not.toThrow();
 });
 
 describe('the order of nodes', () => {
@@ -159,20 +156,20 @@ describe('the order of nodes', () => {
     expect(ordersBetween('ab', 'cd', false).slice(0, 3)).toEqual(['ab', 'acb', 'acbd']);
   });
 
-  it('is unchanged by `balancePrimaries` if the primaries are already balanced', () => {
+  it('is unchanged by `rebalance` if the primaries are already balanced', () => {
     const map = onNodes(['ab', 'ba', 'ab', 'ba'].map((nodes) => nodes.split('')));
-    expect(rebalance(map, ['a', 'b'], { balancePrimaries: true })).toEqual([]);
+    expect(rebalance(map, ['a', 'b'])).toEqual([]);
   });
 
-  it('changes for as few shards as possible with `balancePrimaries`, even if the shards do not divide evenly', () => {
+  it('changes for as few shards as possible in `rebalance`, even if the shards do not divide evenly', () => {
     const map = ShardMap.byHash(8).assignEach(() => ['a', 'b', 'c']);
-    const plan = rebalance(map, ['a', 'b', 'c'], { balancePrimaries: true });
+    const plan = rebalance(map, ['a', 'b', 'c']);
     expect(map.move(plan).shards.filter(({ nodes }) => nodes[0] === 'a')).toHaveLength(3);
   });
 
-  it('keeps the remaining primary with `balancePrimaries` when another node is replaced', () => {
+  it('keeps the remaining primary in `rebalance` when another node is replaced', () => {
     const map = onNodes(['xa', 'ax', 'xa', 'ab', 'ba', 'bx'].map((nodes) => nodes.split('')));
-    const { shards } = map.move(rebalance(map, ['a', 'b'], { balancePrimaries: true }));
+    const { shards } = map.move(rebalance(map, ['a', 'b']));
     expect([1, 3, 4, 5].map((id) => shards[id]!.nodes[0])).toEqual(['a', 'a', 'b', 'b']);
   });
 });

@@ -242,8 +242,12 @@ describe('shard map JSON', () => {
     } satisfies ShardMapJson);
   });
 
-  it('ShardMap.from ignores unknown fields', () => {
-    expect(ShardMap.from({ ...ShardMap.byHash(2).toJSON(), later: true }).shards).toHaveLength(2);
+  it('ShardMap.from refuses unknown keys, in a map and in its shards', () => {
+    const byRange = ShardMap.byRange().toJSON();
+    expect(() => ShardMap.from({ ...ShardMap.byHash(2).toJSON(), replicas: 3 })).toThrow('without "replicas"');
+    expect(() => ShardMap.from({ ...byRange, seed: 1 })).toThrow('a shard map by range must be without "seed"');
+    const shards = [{ id: 0, start: '', end: 'm', nodes: [] }];
+    expect(() => ShardMap.from({ ...byRange, shards })).toThrow('shards[0] must be without "end"');
   });
 
   const hash = { epoch: 1, by: 'hash', seed: 0, nodes: ['a', 'b'], shards: [[0], [1]] };
