@@ -2,23 +2,24 @@
  * Turns the raw values of the configuration sources into validated settings, and produces the errors and warnings for
  * the user. A layer holds the values of one source, and a group is an object of nested settings.
  */
-import { isWithinEditDistance } from '../core/spelling.ts';
 import type { StandardSchema } from '../core/standard-schema.ts';
 import { ConfigError, formatProblem, type ConfigProblem } from './config-error.ts';
-import { coerceBehindFallbacks } from './fallbacks.ts';
+import { findUnset, withoutSettings } from './empty-strings.ts';
+import { checkTruthyStrings, coerceBehindFallbacks } from './fallbacks.ts';
+import { checkIgnoredVariables, checkReplaced, checkSpelling } from './lost-settings.ts';
 import { SchemaNames, matchSpelling, type ReportProblem } from './schema-names.ts';
-import { validateCoercing, pathOf, stringsIn, type CoercedResult } from './coercion.ts';
+import { validateCoercing, pathOf, type CoercedResult } from './coercion.ts';
 import { ReferenceResolver } from './references.ts';
 import { checkSecrets } from './secret-leaks.ts';
 import type { ConfigLayer, ConfigValues } from './source.ts';
-import { freeze, isGroup, pathKey, merge, valueAt, type Path } from './tree.ts';
+import { freeze, isGroup, MAX_DEPTH, pathKey, merge, TOO_DEEP, valueAt, type Path } from './tree.ts';
 
 /** The validated settings, with diagnostics. */
 export interface BuiltSettings<Value> {
   readonly value: Value;
   /** Settings that the schema does not declare, each with its source location. */
   readonly ignored: readonly string[];
-  /** Likely mistakes that do not make the settings invalid. */
+  /** Text that other tools read differently, and names in a shared source that resemble a setting. */
   readonly warnings: readonly string[];
 }
 
@@ -37,71 +38,71 @@ export async function buildSettings<Value>(
   throwIfAny(problems);
   const names = new SchemaNames();
   await names.learn(schema, mergeLayers(copies));
-  // A schema cannot list its setting names, so `names` records which properties the schema reads. A union schema may
-  // read more properties once references are resolved and strings are coerced. So repeat with the resolved input
-  // (`draft.input`) until no new name appears.
-  let draft = await buildDraft(copies, schema, names);
-  while (await names.learn(schema, draft.input)) draft = await buildDraft(copies, schema, names);
-  const { layers, result, input, references, likelyMistakes } = draft;
+  const { draft, unset } = await buildFinalDraft(copies, schema, names);
+  const { layers, result, input, references } = draft;
+  const notices: ConfigProblem[] = [];
   const reportProblem = collectInto(problems, layers);
   if (result.issues !== undefined) {
     for (const issue of result.issues) {
       const path = pathOf(issue);
-      reportProblem(path, redactValues(issue.message, valueAt(input, path)));
+      const wasEmpty = valueAt(input, path) === undefined && unset.some((other) => pathKey(other) === pathKey(path));
+      reportProblem(
+        path,
+        `${wasEmpty ? 'is empty, which counts as not set: ' : ''}${redactValues(issue.message, valueAt(input, path))}`,
+      );
     }
     throw new ConfigError(problems);
   }
-  const { value, replaced } = await coerceBehindFallbacks(schema, input, result.value);
-  checkSecrets(value, references, reportProblem, collectInto(likelyMistakes, layers));
+  const coerced = await coerceBehindFallbacks(schema, input, result.value);
+  const { value } = coerced;
+  await checkTruthyStrings(schema, coerced, reportProblem);
+  const checked = { layers, names, references, input, value };
+  checkSecrets(value, references, reportProblem);
+  checkSpelling(checked, reportProblem, collectInto(notices, layers));
+  checkIgnoredVariables(checked, reportProblem);
   throwIfAny(problems);
   // Collect the settings that had no effect: unknown names, with or without a value, and values that the schema
   // replaced with a fallback.
   const emptyPaths = layers.flatMap((layer) => layer.empty ?? []);
   const unknownEmptyPaths = emptyPaths.filter((path) => !names.declares(path) && valueAt(input, path) === undefined);
   const paths = new Map(
-    [...names.findUnknown(input), ...replaced, ...unknownEmptyPaths].map((path) => [pathKey(path), path]),
+    [...names.findUnknown(input), ...coerced.replaced, ...unknownEmptyPaths].map((path) => [pathKey(path), path]),
   );
   const ignored = Array.from(paths.values(), (path) => `${path.join('.')} (${locationOf(layers, path)})`);
-  for (const path of names.findUnknown(input)) checkTypo(path, input, value, collectInto(likelyMistakes, layers));
-  checkIgnoredVariables(layers, names, collectInto(likelyMistakes, layers));
-  const warnings = new Set([...layers.flatMap((layer) => layer.warnings ?? []), ...likelyMistakes.map(formatProblem)]);
+  const warnings = new Set([
+    ...layers.flatMap((layer) => layer.warnings ?? []),
+    ...references.warnings,
+    ...notices.map(formatProblem),
+  ]);
   return { value: freeze(value), ignored, warnings: [...warnings] };
 }
 
 /**
- * Warns if an unknown name is one typo away from a setting that was left at its default. Other unknown names may belong
- * to other programs.
+ * Repeats validation until all names are known, and all empty strings that count as not set are removed.
+ *
+ * A schema cannot list its setting names, so `names` records which properties the schema reads. A union schema may read
+ * more properties once references are resolved and strings are coerced.
  */
-function checkTypo(path: Path, input: unknown, value: unknown, warn: ReportProblem): void {
-  const parent = path.slice(0, -1);
-  const settings = valueAt(value, parent);
-  if (!isGroup(settings) || valueAt(value, path) !== undefined) return;
-  const normalize = (name: unknown): string => String(name).toLowerCase().replace(/[-_.]/g, '');
-  const unset = pathsIn(settings)
-    .filter((inner) => valueAt(input, [...parent, ...inner]) === undefined)
-    .map((inner) => inner.join('.'));
-  const suggestion = unset.find(
-    (name) => name.length > 2 && isWithinEditDistance(normalize(path.at(-1)), normalize(name), 1),
-  );
-  if (suggestion === undefined) return;
-  const hint = suggestion.includes('.') ? ' In a variable, __ separates nested names' : '';
-  warn(path, `is not a setting, and is ignored; did you mean ${suggestion}?${hint}`);
-}
-
-/** The paths of all settings and groups. The depth limit guards against circular values. */
-function pathsIn(group: unknown, depth = 5): Path[] {
-  if (!isGroup(group) || depth === 0) return [];
-  return Object.entries(group).flatMap(([name, part]) =>
-    [[], ...pathsIn(part, depth - 1)].map((rest) => [name, ...rest]),
-  );
+async function buildFinalDraft<Value>(
+  layers: readonly NamedLayer[],
+  schema: StandardSchema<unknown, Value>,
+  names: SchemaNames,
+): Promise<{ readonly draft: Draft<Value>; readonly unset: readonly Path[] }> {
+  const unset: Path[] = [];
+  for (;;) {
+    const draft = await buildDraft(layers, schema, names);
+    if (await names.learn(schema, draft.input)) continue;
+    const rest = withoutSettings(draft.layers, await findUnset(schema, draft, unset));
+    if (rest.removed.length === 0) return { draft, unset };
+    unset.push(...rest.removed);
+    ({ layers } = rest);
+  }
 }
 
 /** The result of one validation pass, using the setting names discovered so far. */
 interface Draft<Value> extends CoercedResult<Value> {
   readonly layers: readonly NamedLayer[];
   readonly references: ReferenceResolver;
-  /** Likely mistakes, which are reported as warnings. */
-  readonly likelyMistakes: ConfigProblem[];
 }
 
 /**
@@ -115,7 +116,6 @@ async function buildDraft<Value>(
   names: SchemaNames,
 ): Promise<Draft<Value>> {
   const problems: ConfigProblem[] = [];
-  const likelyMistakes: ConfigProblem[] = [];
   const transformLayer = (
     layer: NamedLayer,
     transform: (values: unknown, reportProblem: ReportProblem) => unknown,
@@ -134,51 +134,46 @@ async function buildDraft<Value>(
   );
   const reportProblem = collectInto(problems, layers);
   const merged = mergeLayers(layers);
-  for (const layer of layers) checkReplaced(layer, merged, collectInto(likelyMistakes, [layer]));
-  const references = new ReferenceResolver(merged, layers, reportProblem, collectInto(likelyMistakes, layers));
-  const unused = foreignVariables(merged, layers, names);
-  const settings = references.resolve(unused);
-  const isUsed = ({ setting }: ConfigProblem): boolean => !unused.has(setting.split('.')[0]!);
-  problems.push(...layers.flatMap(({ conflicts = [] }) => conflicts.filter(isUsed)));
+  // Names that the schema does not know may belong to other programs, so nothing about them is a problem.
+  const foreign = findBrokenForeignNames(merged, layers, names);
+  const isUnknown = (path: Path): boolean => names.isUnknown(path) || foreign.has(path[0]!);
+  for (const layer of layers)
+    checkReplaced(layer, layers, merged, (path, message) => {
+      if (!isUnknown(path)) collectInto(problems, [layer])(path, message);
+    });
+  const references = new ReferenceResolver(merged, layers, reportProblem);
+  const settings = references.resolve(isUnknown);
+  problems.push(
+    ...layers.flatMap(({ conflicts = [] }) => conflicts.filter(({ setting }) => !isUnknown(setting.split('.')))),
+  );
   throwIfAny(problems);
   const rename = (value: unknown, path: Path): unknown => names.rename(value, reportProblem, path);
   const checked = await validateCoercing(schema, rename(settings, []) as ConfigValues, rename);
   throwIfAny(problems);
-  return { ...checked, layers, references, likelyMistakes };
-}
-
-/** The top-level names that the schema never reads, and that only an environment without a prefix has set. */
-function foreignVariables(merged: ConfigValues, layers: readonly NamedLayer[], names: SchemaNames): Set<string> {
-  const others = layers.filter(({ conflicts }) => conflicts === undefined);
-  if (others.length === layers.length) return new Set();
-  const isForeign = (path: Path): boolean =>
-    path.length === 1 && others.every(({ values }) => valueAt(values, path) === undefined);
-  return new Set(names.findUnknown(merged).filter(isForeign).flat());
-}
-
-/** Warns if a `.env` file sets a setting, and a later environment has that variable but does not read it as a setting. */
-function checkIgnoredVariables(layers: readonly NamedLayer[], names: SchemaNames, warn: ReportProblem): void {
-  for (const [index, { definitions, values, variableOf }] of layers.entries()) {
-    const later = layers.slice(index + 1);
-    for (const [path, template] of definitions === undefined ? [] : stringsIn(values, [])) {
-      const variable = variableOf?.(path) ?? '';
-      const hasOther = ({ variables, definitions }: NamedLayer): boolean =>
-        definitions === undefined && typeof variables?.[variable] === 'string' && variables[variable] !== template;
-      const isInEffect = later.every((layer) => valueAt(layer.values, path) === undefined) && !template.includes('${');
-      if (isInEffect && names.declares(path) && later.some(hasOther))
-        warn(path, `is not overridden by the environment's ${variable}; pass prefix or names to environment()`);
-    }
-  }
+  return { ...checked, layers, references };
 }
 
 /**
- * Warns if a later object overrides a reference or a JSON string. Sources are merged before such strings are expanded,
- * so `DB__PORT` replaces `db: ${base}` instead of extending it.
+ * Finds the undeclared variables of shared sources that have a problem. A schema that passes unknown names on, as
+ * arktype's do, reads the variables of other programs too.
  */
-function checkReplaced({ values }: NamedLayer, merged: ConfigValues, warn: ReportProblem): void {
-  for (const [path, text] of stringsIn(values, []))
-    if (/^\s*(?:\$?\{|\[)/.test(text) && isGroup(valueAt(merged, path)))
-      warn(path, 'is replaced by an object from a later source; to merge them, write it as an object too');
+function findBrokenForeignNames(merged: ConfigValues, layers: readonly NamedLayer[], names: SchemaNames): Set<string> {
+  const isShared = (path: Path): boolean =>
+    layers.every((layer) => layer.isShared === true || valueAt(layer.values, path) === undefined);
+  const foreign = new Set(
+    names
+      .findUndeclared(merged)
+      .filter((path) => path.length === 1 && !names.isUnknown(path) && isShared(path))
+      .flat(),
+  );
+  if (foreign.size === 0) return foreign;
+  const broken = new Set(
+    layers.flatMap(({ conflicts = [] }) => conflicts.map(({ setting }) => setting.split('.')[0]!)),
+  );
+  new ReferenceResolver(merged, layers, ([name = '']) => void broken.add(name)).resolve((path) =>
+    names.isUnknown(path),
+  );
+  return foreign.intersection(broken);
 }
 
 /** Returns a function that appends a problem to `problems`, with its source location. */
@@ -217,9 +212,6 @@ function redact(message: string, text: string): string {
   return `${message.slice(0, start)}…${redact(message.slice(start + length), text)}`;
 }
 
-/** The maximum nesting depth of settings. It prevents a stack overflow, and is far above what real settings need. */
-const MAX_DEPTH = 100;
-
 /** The settings from one source, with the name of that source. */
 export interface NamedLayer extends ConfigLayer {
   readonly name: string;
@@ -230,7 +222,7 @@ function copyLayer(layer: NamedLayer, problems: ConfigProblem[]): NamedLayer {
   const reportProblem = (path: Path, message: string): void =>
     void problems.push({ setting: path.join('.'), message, place: layer.placeOf?.(path) ?? layer.name });
   const copy = (value: unknown, path: Path): unknown => {
-    if (path.length > MAX_DEPTH) return reportProblem(path.slice(0, 3), `has more than ${MAX_DEPTH} levels`);
+    if (path.length > MAX_DEPTH) return reportProblem(path.slice(0, 3), TOO_DEEP);
     if (Array.isArray(value)) return value.map((item, i) => copy(item, [...path, `${i}`]));
     if (!isGroup(value)) return value;
     const group: Record<string, unknown> = {};

@@ -5,7 +5,7 @@
  */
 import type { SchemaIssue, SchemaResult, StandardSchema } from '../core/standard-schema.ts';
 import type { ConfigValues } from './source.ts';
-import { isGroup, createReplacer, valueAt, type Path } from './tree.ts';
+import { findTooDeep, isGroup, createReplacer, valueAt, type Path } from './tree.ts';
 
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const BOOLEANS: Readonly<Record<string, boolean>> = {
@@ -29,9 +29,7 @@ interface CoercionAttempts {
 
 /**
  * Returns a string followed by its possible coercions: number, boolean, JSON and, always last, a list. Environment
- * variables are always strings, and users quote numbers.
- *
- * Compatibility: programs rely on these coercions and their order, so add none.
+ * variables are always strings, and users quote numbers. The order decides the result where a union accepts several.
  */
 export function coercionsOf(value: unknown): unknown[] {
   if (typeof value !== 'string') return [value];
@@ -44,8 +42,19 @@ export function coercionsOf(value: unknown): unknown[] {
     ...(isExact ? [number] : []),
     ...(Object.hasOwn(BOOLEANS, lower) ? [BOOLEANS[lower]] : []),
     ...(/^[[{]/.test(text) ? parseJsonCandidates(text) : []),
-    text === '' ? [] : text.split(',').map((item) => item.trim()),
+    ENCLOSED.test(text) ? value : listOf(text),
   ];
+}
+
+/**
+ * Matches text in brackets or quotes, such as `['a','b']`, but no IPv6 address. Splitting it at commas would leave those
+ * characters in the items, so the string itself takes the place of the list.
+ */
+const ENCLOSED = /^(?:\[(?![\da-f]*:[\da-f]*:)[^]*\]|\{[^]*\}|"[^]*"|'[^]*')$/i;
+
+function listOf(text: string): string[] {
+  const items = text.split(',').map((item) => item.trim());
+  return items.at(-1) === '' ? items.slice(0, -1) : items;
 }
 
 /**
@@ -72,7 +81,10 @@ const LITERAL = /"(?:[^"\\]|\\.)*"?|[\d.e+-]+/gi;
 function parseJsonCandidates(text: string): unknown[] {
   const isRounded = (literal: string): boolean => /^-?\d+$/.test(literal) && !Number.isSafeInteger(Number(literal));
   try {
-    return [JSON.parse(text.replace(LITERAL, (literal) => (isRounded(literal) ? `"${literal}"` : literal)))];
+    const value: unknown = JSON.parse(
+      text.replace(LITERAL, (literal) => (isRounded(literal) ? `"${literal}"` : literal)),
+    );
+    return findTooDeep(value) === undefined ? [value] : [];
   } catch {
     return [];
   }
@@ -110,11 +122,15 @@ export async function validateCoercing<Output>(
     if (result.issues === undefined) return { result, input };
     const issuesByPath = new Map(result.issues.map((issue) => [JSON.stringify(pathOf(issue)), issue]));
     const replaceAt = createReplacer(); // copy again in each round: the schema may keep or freeze its input
+    const newPaths = [...issuesByPath].flatMap(([key, issue]) => (attemptsByPath.has(key) ? [] : [pathOf(issue)]));
+    const objectKeys = await findObjects(schema, input, newPaths);
     let hasChanged = false;
     for (const [key, issue] of issuesByPath) {
       const path = pathOf(issue);
-      const attempts = attemptsByPath.get(key) ?? { candidates: coercionsOf(valueAt(input, path)), errorMessages: [] };
-      attemptsByPath.set(key, attempts);
+      const attempts = attemptsByPath.getOrInsertComputed(key, () => {
+        const candidates = coercionsOf(valueAt(input, path));
+        return { candidates: objectKeys.has(key) ? candidates.with(-1, candidates[0]) : candidates, errorMessages: [] };
+      });
       const triedCount = attempts.errorMessages.push(issue.message);
       if (attempts.candidates.length === 1 || triedCount > attempts.candidates.length) continue;
       const candidate =
@@ -133,6 +149,24 @@ export async function validateCoercing<Output>(
     if (coerced === undefined) return { result, input };
     input = coerced;
   }
+}
+
+/**
+ * Finds the strings in whose place the schema expects an object, and returns their paths as JSON. They must not become
+ * lists: valibot and arktype accept a list as an object, and would lose the text. Zod does not.
+ */
+async function findObjects(schema: StandardSchema, input: unknown, paths: readonly Path[]): Promise<Set<string>> {
+  const strings = paths.filter((path) => typeof valueAt(input, path) === 'string');
+  if (strings.length === 0 || schema['~standard'].vendor === 'zod') return new Set();
+  const replaceAt = createReplacer();
+  const { issues } = await tryValidate(
+    schema,
+    strings.reduce((all, path) => replaceAt(all, path, {}), input),
+  );
+  if (issues?.length === 0) return new Set();
+  const rejected = new Set(issues?.map((issue) => JSON.stringify(pathOf(issue))));
+  const isAccepted = (path: Path): boolean => path.every((_, i) => !rejected.has(JSON.stringify(path.slice(0, i + 1))));
+  return new Set(strings.filter(isAccepted).map((path) => JSON.stringify(path)));
 }
 
 /** The maximum number of coercion combinations to try for one group. */

@@ -1,4 +1,5 @@
 import { QuorateError } from '../core/errors.ts';
+import { MAX_DEPTH, TOO_DEEP, type Path } from './tree.ts';
 
 /** One problem with the settings. It never includes the value, which may be a secret. */
 export interface ConfigProblem {
@@ -33,4 +34,11 @@ export class ConfigError extends QuorateError {
 export function formatProblem({ setting, message, place }: ConfigProblem): string {
   const where = place === '' ? setting : setting === '' ? place : `${setting} (${place})`;
   return where === '' ? message : `${where}: ${message}`;
+}
+
+/** Splits the name of a variable or flag into a path, before anything is built from it. @throws ConfigError */
+export function splitName(name: string, separator: string, place: string): Path {
+  const path = name.split(separator, MAX_DEPTH + 1);
+  if (path.length <= MAX_DEPTH) return path;
+  throw new ConfigError([{ setting: path.slice(0, 3).join('.'), message: TOO_DEEP, place }]);
 }

@@ -24,7 +24,7 @@ import { isDeepEqual } from './tree.ts';
  */
 const MAX_DELAY_MS = 86_400_000;
 
-/** After this many reads in a row that differ, a source is used although it has not settled. */
+/** After this many announced changes in a row, a source is used although it has not settled. */
 const MAX_CHANGES = 10;
 
 /** The backoff between the reads of a source that keeps failing. */
@@ -40,8 +40,8 @@ export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> 
   /** Where the settings come from. Later sources win. */
   readonly sources: Iterable<ConfigSource>;
   /**
-   * How long a source must stay unchanged before its change is applied, in milliseconds. This avoids using a
-   * half-written file. A source other than a file is used anyway once it has differed in ten reads in a row.
+   * How long a file, or a source that has announced a change, must stay unchanged before the change is applied, in
+   * milliseconds. This avoids using a half-written file. A source other than a file waits ten times at most.
    *
    * @defaultValue 100. Editors need less time than that to write a file
    */
@@ -69,7 +69,7 @@ export interface ConfigStatus {
   readonly changedAt: number;
   /** Why newer settings were rejected; null if the newest settings are in use. */
   readonly error: unknown;
-  /** Settings that the schema does not know or replaces with a fallback, and where each is defined. Most are typos. */
+  /** Settings that the schema does not know or replaces with a fallback, and where each is defined. */
   readonly ignored: readonly string[];
 }
 
@@ -99,6 +99,8 @@ export class Config<Value> implements AsyncDisposable {
   #lastHandled: unknown;
   /** A copy of each source's contents at the last read, and in how many reads in a row they have changed. */
   #lastRead: readonly { readonly contents: unknown; readonly changes: number }[] = [];
+  /** The indexes of the sources that have announced a change since the last read began. */
+  #announced = new Set<number>();
   /** How many reads in a row have failed for a reason that may pass. */
   #failures = 0;
 
@@ -124,9 +126,15 @@ export class Config<Value> implements AsyncDisposable {
 
   /** @internal Watches the sources, and reads the first settings. */
   async start(signal: AbortSignal | null | undefined): Promise<void> {
-    const listener = { changed: () => this.#scheduler.changed(), failed: (error: unknown) => this.#onError(error) };
+    const failed = (error: unknown): void => this.#onError(error);
     try {
-      for (const source of this.#sources) this.#unwatch.push(source.watch?.(listener) ?? (() => {}));
+      for (const [index, source] of this.#sources.entries()) {
+        const changed = (): void => {
+          this.#announced.add(index);
+          this.#scheduler.changed();
+        };
+        this.#unwatch.push(source.watch?.({ changed, failed }) ?? (() => {}));
+      }
       await this.reload({ signal });
     } catch (error) {
       await this.close();
@@ -166,9 +174,11 @@ export class Config<Value> implements AsyncDisposable {
   }
 
   async #load(signal: AbortSignal, isExplicit: boolean): Promise<void> {
+    const announced = this.#announced;
+    this.#announced = new Set();
     const snapshot = await readSources(this.#sources, { signal, isExplicit, clock: this.#clock });
     const { contents } = snapshot;
-    if (!this.#hasSettled(snapshot) && !isExplicit && !isDeepEqual(contents, this.#lastHandled))
+    if (!this.#hasSettled(snapshot, announced) && !isExplicit && !isDeepEqual(contents, this.#lastHandled))
       return this.#scheduler.changed();
     this.#lastRead = this.#lastRead.map((read) => ({ ...read, changes: 0 }));
     this.#failures = snapshot.mayRecover ? this.#failures + 1 : 0;
@@ -186,15 +196,19 @@ export class Config<Value> implements AsyncDisposable {
     }
   }
 
-  /** Whether each source is as it was at the last read, or will never be, as when it returns a new token each time. */
-  #hasSettled({ contents, mustSettle }: SourceSnapshot): boolean {
+  /**
+   * Whether each file, and each source that has announced a change, is as it was at the last read. Any other source may
+   * differ at each read, as when it issues credentials, so reading it again would prove nothing.
+   */
+  #hasSettled({ contents, mustSettle }: SourceSnapshot, announced: ReadonlySet<number>): boolean {
     this.#lastRead = contents.map((current, index) => {
       const last = this.#lastRead[index];
       const isSame = last === undefined || isDeepEqual(current, last.contents, { ignoresInstances: true });
       return { contents: current, changes: isSame ? 0 : last.changes + 1 };
     });
     return this.#lastRead.every(
-      ({ changes }, index) => changes === 0 || (changes >= MAX_CHANGES && !mustSettle[index]),
+      ({ changes }, index) =>
+        changes === 0 || (!mustSettle[index] && (!announced.has(index) || changes >= MAX_CHANGES)),
     );
   }
 
@@ -240,14 +254,13 @@ function checkSource(source: ConfigSource): ConfigSource {
  * Reads settings, validates them with a schema, and watches for changes until you close the result. It does not keep
  * the process alive.
  *
- * - A reference or JSON string is not merged with a later object, but replaced, with a warning.
+ * - A reference or JSON string is not merged with a later object, so the two together are rejected.
  * - In a union of objects, conversions are found by trial and error, so prefer a discriminated union for large ones.
  * - If more than 100 settings have a `preprocess` that throws for anything but a string, `.catch()` may replace a
  *   string without a conversion being tried. Use `z.string().transform()` there.
- * - In `${offset:-1}`, with a lower-case name, the default is minus one. In `${PORT:-8080}`, with a name in capitals,
- *   it is 8080, with a warning if it is used. `${RETRIES:-1}` and `${port:-8080}` are rejected if the default is used.
- * - Where only a setting `port` exists, `${PORT:5432}` gives the default and `${PORT}` the setting, with a warning.
- *   Write `${port}`, or use another variable.
+ * - After a name in capitals, `:-` and `:+` are the shell's: `${WORKERS:-1}` gives 1. After any other name, they are
+ *   rejected before a number. Write `${offset:1}` for one, and `${offset:--1}` for minus one.
+ * - A name in capitals is a variable, unless a setting is spelled the same. So `${PORT}` is not the setting `port`.
  * - In a `.env` file, `$HOST` gives the variable if it is set and in capitals, and is otherwise unchanged. `$HOST` in
  *   other files and `$$` in any file are unchanged. All of these warn: write `${HOST}`, use single quotes in `.env`, or
  *   pass a password in a variable.
@@ -283,6 +296,7 @@ interface SourceSnapshot {
 async function readSources(sources: readonly ConfigSource[], options: ConfigReadOptions): Promise<SourceSnapshot> {
   let mayRecover = false;
   const layers: NamedLayer[] = [];
+  const unparsed = new Set<number>();
   const problems: (readonly ConfigProblem[])[] = [];
   const read = async (source: ConfigSource, index: number): Promise<void> => {
     const { name } = source;
@@ -291,12 +305,14 @@ async function readSources(sources: readonly ConfigSource[], options: ConfigRead
     } catch (error) {
       const problem = { setting: '', message: reasonOf(error), place: name };
       problems[index] = error instanceof ConfigError ? error.problems : [problem];
-      mayRecover ||= !(error instanceof ConfigError);
+      if (error instanceof ConfigError) unparsed.add(index);
+      else mayRecover = true;
     }
   };
   await Promise.all(sources.map(read));
   const contents = sources.map((_, index) => problems[index] ?? contentsOf(layers[index]!));
-  const mustSettle = sources.map((_, index) => layers[index]?.mustSettle === true);
+  // Contents that cannot be parsed may be those of a half-written file.
+  const mustSettle = sources.map((_, index) => layers[index]?.mustSettle === true || unparsed.has(index));
   return { layers: layers.flat(), problems: problems.flat(), contents, mustSettle, mayRecover };
 }
 

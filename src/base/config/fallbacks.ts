@@ -5,6 +5,7 @@
  */
 import type { StandardSchema } from '../core/standard-schema.ts';
 import { tryValidate, pathOf, coercionsOf, stringsIn } from './coercion.ts';
+import type { ReportProblem } from './schema-names.ts';
 import { isDeepEqual, pathKey, createReplacer, valueAt, type Path } from './tree.ts';
 
 /** A setting that was given as a string, with the value that the schema returned for it. */
@@ -31,13 +32,13 @@ const CANDIDATE_PICKERS: readonly ((candidates: readonly unknown[]) => unknown)[
  *
  * @param input - settings that the schema accepts
  * @param value - the schema's output for those settings
- * @returns the output after coercion, and the paths of the strings that still hit a fallback
+ * @returns the input and output after coercion, and the paths of the strings that still hit a fallback
  */
 export async function coerceBehindFallbacks<Value>(
   schema: StandardSchema<unknown, Value>,
   input: unknown,
   value: Value,
-): Promise<{ readonly value: Value; readonly replaced: readonly Path[] }> {
+): Promise<{ readonly input: unknown; readonly value: Value; readonly replaced: readonly Path[] }> {
   const strings = stringsIn(input, []).map(([path, text]) => ({
     path,
     candidates: coercionsOf(text),
@@ -67,7 +68,23 @@ export async function coerceBehindFallbacks<Value>(
   const replacedByFallback = remaining.filter(
     ({ candidates, output }) => output !== undefined && !candidates.some((candidate) => isDeepEqual(candidate, output)),
   );
-  return { value, replaced: replacedByFallback.map(({ path }) => path) };
+  return { input, value, replaced: replacedByFallback.map(({ path }) => path) };
+}
+
+/**
+ * Reports the strings that mean no boolean, and that the schema turns into `true` as `z.coerce.boolean()` does. That
+ * looks like a fallback, except that 0 gives `false`.
+ */
+export async function checkTruthyStrings(
+  schema: StandardSchema,
+  { input, value, replaced }: Awaited<ReturnType<typeof coerceBehindFallbacks>>,
+  reportProblem: ReportProblem,
+): Promise<void> {
+  for (const path of replaced.filter((path) => valueAt(value, path) === true)) {
+    const result = await tryValidate(schema, createReplacer()(input, path, 0));
+    if (result.issues === undefined && valueAt(result.value, path) === false)
+      reportProblem(path, 'is not a boolean; write true or false');
+  }
 }
 
 /**

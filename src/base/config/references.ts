@@ -5,7 +5,7 @@
 import type { ReportProblem } from './schema-names.ts';
 import { parseReference, isVariableName, type ParsedReference } from './reference-syntax.ts';
 import type { ConfigLayer, ConfigValues, Definition } from './source.ts';
-import { isGroup, pathKey, valueAt, type Path } from './tree.ts';
+import { findTooDeep, isGroup, MAX_DEPTH, pathKey, TOO_DEEP, valueAt, type Path } from './tree.ts';
 
 /**
  * Limits the expanded size, in characters and values. A few lines of references could otherwise expand to gigabytes.
@@ -14,9 +14,9 @@ const MAX_EXPANDED_SIZE = 10_000_000;
 /** The maximum length of a chain of references. */
 const MAX_CHAIN_LENGTH = 100;
 
-/** Matches text that is ambiguous after `:-` or `:+`: it may be a signed number, or an offset such as `-05:00`. */
+/** Matches text that is ambiguous after a setting's `:-` or `:+`: it may be a signed number, or an offset such as `-05:00`. */
 const AMBIGUOUS_NUMBER = /^(?!0$)\d+(?:[.:]\d+)?$/;
-const SIGN_HINT = 'write ${name:5} for a default of five, or ${name: -5} for minus five';
+const SIGN_HINT = 'write ${name:5} for a default of five, or ${name:--5} for minus five';
 
 /** A resolved `${...}` reference: the setting at `from` refers to the setting at `to`. */
 export interface Reference {
@@ -29,12 +29,16 @@ export interface ValueUse {
   readonly path: Path;
   readonly name: string;
   readonly value: unknown;
+  /** The variable of a `.env` file whose value contains the reference, if it is not in the setting itself. */
+  readonly within?: string | undefined;
 }
 
 /** Where a string that is being expanded was defined: its config source and, for a `.env` file, its line. */
 interface Origin {
   readonly layer: ConfigLayer | undefined;
   readonly definition: Definition | undefined;
+  /** The name of the variable, if a reference to it is being expanded. */
+  readonly variable?: string;
 }
 
 interface Expansion {
@@ -53,11 +57,12 @@ export class ReferenceResolver {
   /** The references between settings that were resolved. */
   readonly resolvedReferences: Reference[] = [];
   readonly uses: ValueUse[] = [];
+  /** The warnings of the `.env` lines that were used. */
+  readonly warnings = new Set<string>();
   readonly #settings: ConfigValues;
   /** The layers in order of precedence: the last source comes first. */
   readonly #layers: readonly ConfigLayer[];
-  #reportProblem: ReportProblem;
-  #warn: ReportProblem;
+  readonly #reportProblem: ReportProblem;
   /** The expanded value of each setting, by path. An expansion in progress is marked, to detect cycles. */
   readonly #settingExpansions = new Map<string, Expansion | 'expanding'>();
   /** Caches the expanded value of each variable definition. */
@@ -67,35 +72,35 @@ export class ReferenceResolver {
   /** The settings and variables that are being expanded, innermost last. */
   readonly #stack: Origin[] = [];
   #chainLength = 0;
+  /** How many groups and lists are being expanded, through all references. */
+  #depth = 0;
 
-  /**
-   * Creates a resolver for the merged settings.
-   *
-   * @param warn - called for each ambiguous reference
-   */
-  constructor(
-    settings: ConfigValues,
-    layers: readonly ConfigLayer[],
-    reportProblem: ReportProblem,
-    warn: ReportProblem,
-  ) {
+  /** Creates a resolver for the merged settings. */
+  constructor(settings: ConfigValues, layers: readonly ConfigLayer[], reportProblem: ReportProblem) {
     this.#settings = settings;
     this.#layers = layers.toReversed();
     this.#reportProblem = reportProblem;
-    this.#warn = warn;
   }
 
   /**
-   * Returns the settings with all references expanded.
+   * Returns the settings with their references expanded.
    *
-   * @param unused - the top-level names whose problems count only if another setting refers to them
+   * @param isUnknown - whether a name stays as it is. A reference to it still gets its expanded value
    */
-  resolve(unused: ReadonlySet<string> = new Set()): ConfigValues {
-    if (unused.size > 0) {
-      for (const [name, value] of Object.entries(this.#settings)) if (!unused.has(name)) this.#resolveAt([name], value);
-      this.#reportProblem = this.#warn = () => {};
-    }
-    return (this.#resolveAt([], this.#settings).value ?? {}) as ConfigValues;
+  resolve(isUnknown: (path: Path) => boolean): ConfigValues {
+    const resolveKnown = (path: Path, value: unknown): Expansion => {
+      if (isUnknown(path)) return { value, size: 1 };
+      if (typeof value === 'string') return this.#resolveAt(path, value);
+      return this.#limitSize(path, this.#resolveChildren(value, path, resolveKnown));
+    };
+    const settings = (resolveKnown([], this.#settings).value ?? {}) as ConfigValues;
+    const tooDeep = findTooDeep(settings);
+    if (tooDeep !== undefined) this.#reportProblem(tooDeep, TOO_DEEP);
+    return settings;
+  }
+
+  #limitSize(path: Path, expansion: Expansion): Expansion {
+    return expansion.size > MAX_EXPANDED_SIZE ? this.#fail(path, 'is too large after expansion') : expansion;
   }
 
   #resolveAt(path: Path, value: unknown): Expansion {
@@ -105,7 +110,7 @@ export class ReferenceResolver {
     if (cached !== undefined) return cached;
     this.#settingExpansions.set(key, 'expanding');
     const found = typeof value === 'string' ? this.#resolveSetting(value, path) : this.#resolveChildren(value, path);
-    const resolved = found.size > MAX_EXPANDED_SIZE ? this.#fail(path, 'is too large after expansion') : found;
+    const resolved = this.#limitSize(path, found);
     this.#settingExpansions.set(key, resolved);
     return resolved;
   }
@@ -115,9 +120,16 @@ export class ReferenceResolver {
     return FAILED;
   }
 
-  #resolveChildren(value: unknown, path: Path): Expansion {
+  #resolveChildren(
+    value: unknown,
+    path: Path,
+    resolve = (at: Path, part: unknown) => this.#resolveAt(at, part),
+  ): Expansion {
     if (!Array.isArray(value) && !isGroup(value)) return { value, size: 1 };
-    const parts = Object.entries(value).map(([name, part]) => [name, this.#resolveAt([...path, name], part)] as const);
+    if (this.#depth > MAX_DEPTH) return this.#fail(path.slice(0, 3), TOO_DEEP);
+    this.#depth++;
+    const parts = Object.entries(value).map(([name, part]) => [name, resolve([...path, name], part)] as const);
+    this.#depth--;
     const size = parts.reduce((sum, [, part]) => sum + part.size, 1);
     if (Array.isArray(value)) return { value: parts.map(([, part]) => part.value), size };
     return { value: Object.fromEntries(parts.map(([name, part]) => [name, part.value])), size };
@@ -132,6 +144,9 @@ export class ReferenceResolver {
   }
 
   #expandFrom(origin: Origin, text: string, path: Path): Expansion {
+    const { problem, warning } = origin.definition ?? {};
+    if (problem !== undefined) return this.#fail(path, problem);
+    if (warning !== undefined) this.warnings.add(warning);
     this.#stack.push(origin);
     const resolved = this.#expand(text, path);
     this.#stack.pop();
@@ -188,21 +203,12 @@ export class ReferenceResolver {
     // As in a shell, the two-character operators (`:-`, `:+`, `:=`, `:?`) treat an empty value as unset.
     const isSet = found !== null && !(found.value === '' && operator.length === 2);
     if (isSet && !operator.endsWith('+')) {
-      this.uses.push({ path: from, name, value: found.value });
+      this.uses.push({ path: from, name, value: found.value, within: this.#stack.at(-1)?.variable });
       return found;
     }
-    // `${retries:-1}` can mean a default of -1 or, as in a shell, a default of 1. Use the likely meaning for the kind
-    // of name, and fail if neither meaning is clearly more likely.
-    if ((operator === ':-' || operator === ':+') && AMBIGUOUS_NUMBER.test(operand)) {
-      const isMinusOne = operator + operand === ':-1';
-      if (!isVariableName(name) && (isMinusOne || operator === ':+')) {
-        if (!isMinusOne) this.#warn(from, `has :+, which is read as a sign; ${SIGN_HINT}`);
-        return found ?? this.#expand(operator.slice(1) + operand, from);
-      }
-      if (!isVariableName(name) || isMinusOne)
-        return this.#fail(from, `has :- before a number, which may be a minus sign; ${SIGN_HINT}`);
-      this.#warn(from, `has ${operator} before a number, which is read as in a shell, not as a sign; ${SIGN_HINT}`);
-    }
+    // For a variable, these operators are the shell's. For a setting, `${retries:-1}` may also mean minus one.
+    if ((operator === ':-' || operator === ':+') && !isVariableName(name) && AMBIGUOUS_NUMBER.test(operand))
+      return this.#fail(from, `has ${operator} before a number, which may be a sign; ${SIGN_HINT}`);
     if (operator.endsWith('+')) return this.#expand(isSet ? operand : '', from);
     if (operator.endsWith('?')) return this.#fail(from, `needs ${name}: ${operand || 'set it'}`);
     // Leave the name out of the message: it may be part of a password that happens to contain `${`.
@@ -213,7 +219,7 @@ export class ReferenceResolver {
   }
 
   /** Looks up the setting or variable that a reference names; null if there is none. */
-  #find({ name, operator, operand }: ParsedReference, from: Path): Expansion | null {
+  #find({ name, operator }: ParsedReference, from: Path): Expansion | null {
     const to = name.split('.');
     // In `port: ${PORT}`, PORT is the variable and not the setting itself.
     const setting = pathKey(to) === pathKey(from) ? null : this.#settingOf(name);
@@ -224,14 +230,11 @@ export class ReferenceResolver {
       const variable = this.#resolveVariable(name, from);
       if (variable !== null || setting === null) return variable;
       if (isVariableName(name)) {
-        if (operator !== '' && typeof setting === 'string' && setting.includes(`\${${name}`)) return null;
-        const verb = operator === '' ? 'is' : 'is not';
         const remedy = `to refer to the setting, write \${${name.toLowerCase()}}`;
-        this.#warn(from, `the variable ${name} is not set, and the setting of that name ${verb} used; ${remedy}`);
-        if (operator !== '') return null;
+        return operator === '' ? this.#fail(from, `the variable ${name} is not set; ${remedy}`) : null;
       }
     }
-    if (!operator.endsWith('+') || AMBIGUOUS_NUMBER.test(operand)) this.resolvedReferences.push({ from, to });
+    if (!operator.endsWith('+')) this.resolvedReferences.push({ from, to });
     return this.#resolveAt(to, setting);
   }
 
@@ -269,7 +272,10 @@ export class ReferenceResolver {
       return value === undefined ? null : { value, size: 1 };
     }
     if (!this.#definitionExpansions.has(definition))
-      this.#definitionExpansions.set(definition, this.#expandFrom({ layer, definition }, definition.template, from));
+      this.#definitionExpansions.set(
+        definition,
+        this.#expandFrom({ layer, definition, variable: name }, definition.template, from),
+      );
     return this.#definitionExpansions.get(definition)!;
   }
 }

@@ -93,7 +93,32 @@ export class SchemaNames {
     return group !== undefined && group.#declaredNames.has(pathKey(path.slice(-1)));
   }
 
-  /** The paths of settings that the schema never reads. Most are typos. */
+  /** The paths that the schema declares within a group, at any depth. */
+  declaredIn(path: Path): Path[] {
+    const group = this.#subtreeAt(path);
+    if (group === undefined) return [];
+    return [...group.#declaredNames.values()].flatMap((names) =>
+      [...names].flatMap((name) => [[], ...group.declaredIn([name])].map((rest) => [name, ...rest])),
+    );
+  }
+
+  /** Whether the schema never reads this setting, or a group around it. */
+  isUnknown([name, ...rest]: Path): boolean {
+    if (name === undefined) return false;
+    return this.#children.get(this.#spellingOf(name))?.isUnknown(rest) ?? this.#declaredNames.size > 0;
+  }
+
+  /** The paths of names that the schema does not declare, in groups where it declares others. It may still read them. */
+  findUndeclared(value: unknown, path: Path = []): Path[] {
+    if (!Array.isArray(value) && !isGroup(value)) return [];
+    return Object.entries(value).flatMap(([name, part]) =>
+      this.#declaredNames.size > 0 && !this.declares([name])
+        ? [[...path, name]]
+        : (this.#children.get(name)?.findUndeclared(part, [...path, name]) ?? []),
+    );
+  }
+
+  /** The paths of settings that the schema never reads. */
   findUnknown(value: unknown, path: Path = []): Path[] {
     if (!Array.isArray(value) && !isGroup(value)) return [];
     return Object.entries(value).flatMap(([name, part]) => {

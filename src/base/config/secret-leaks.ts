@@ -4,33 +4,58 @@ import type { ReportProblem } from './schema-names.ts';
 import { stringsIn } from './coercion.ts';
 import type { ReferenceResolver, ValueUse } from './references.ts';
 import { Secret } from './secret.ts';
-import { valueAt } from './tree.ts';
+import { pathKey, valueAt, type Path } from './tree.ts';
 
 /**
  * Reports non-secret settings that contain a secret through a reference.
  *
  * @param settings - the schema's output
- * @param warn - called if a secret and a non-secret setting share a variable, which may be intended
  */
 export function checkSecrets(
   settings: unknown,
   { resolvedReferences: references, uses }: ReferenceResolver,
   reportProblem: ReportProblem,
-  warn: ReportProblem,
 ): void {
+  const reported = new Set<string>();
+  const report = (path: Path, name: string): void => {
+    if (!reported.has(pathKey(path))) reportProblem(path, `contains the secret ${name}: mark it as secret, too`);
+    reported.add(pathKey(path));
+  };
   for (const { from, to } of references)
     for (const [subpath] of stringsIn(valueAt(settings, from), []))
       if (isInstance(valueAt(settings, [...to, ...subpath]), Secret))
-        reportProblem(
-          [...from, ...subpath],
-          `contains the secret ${[...to, ...subpath].join('.')}: mark it as secret, too`,
-        );
-  const isSecret = ({ path, value }: ValueUse): boolean => {
-    const setting = valueAt(settings, path);
-    return value !== '' && isInstance(setting, Secret) && setting.reveal() === value;
-  };
-  const secrets = new Set(uses.filter(isSecret).map(({ name }) => name));
-  for (const { path, name } of uses)
-    if (secrets.has(name) && typeof valueAt(settings, path) === 'string')
-      warn(path, `contains the secret ${name}: mark it as secret, too`);
+        report([...from, ...subpath], [...to, ...subpath].join('.'));
+
+  const usesByName = Map.groupBy(uses, ({ name }) => keyOf(name));
+  for (const [name, text] of secretsOf(settings, uses)) {
+    // Follow the value through other variables and settings. A `Set` also iterates over the names added meanwhile.
+    const holders = new Set([keyOf(name)]);
+    for (const holder of holders)
+      for (const { path, within } of usesByName.get(holder) ?? []) {
+        holders.add(within === undefined ? pathKey(path) : keyOf(within));
+        if (shows(valueAt(settings, path), text)) report(path, name);
+      }
+  }
+}
+
+function keyOf(name: string): string {
+  return pathKey(name.split('.'));
+}
+
+/** The value of each variable or setting that is a secret, or that supplies the whole of one. */
+function secretsOf(settings: unknown, uses: readonly ValueUse[]): Map<string, string> {
+  const secrets = new Map<string, string>();
+  for (const { path, name, value } of uses) {
+    if (typeof value !== 'string' || value.trim() === '') continue;
+    const isSecret = (setting: unknown): boolean =>
+      isInstance(setting, Secret) && [value, value.trim()].includes(setting.reveal() as string);
+    if (isSecret(valueAt(settings, path)) || isSecret(valueAt(settings, name.split('.'))))
+      secrets.set(name, value.trim());
+  }
+  return secrets;
+}
+
+/** Whether a validated setting would print the text. A schema may have replaced it, for example with its hash. */
+function shows(setting: unknown, text: string): boolean {
+  return setting instanceof URL || stringsIn(setting, []).some(([, other]) => other.includes(text));
 }

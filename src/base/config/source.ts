@@ -26,7 +26,9 @@ export interface ConfigLayer {
   readonly definitions?: ReadonlyMap<string, readonly Definition[]>;
   /** @internal Returns the name of the variable that defines a setting. */
   readonly variableOf?: (path: readonly string[]) => string | undefined;
-  /** @internal Warnings about likely mistakes, each with its source location. */
+  /** @internal Whether the source may hold the names of other programs, as variables without a prefix do. */
+  readonly isShared?: boolean;
+  /** @internal Warnings about text that other tools read differently, each with its source location. */
   readonly warnings?: readonly string[];
   /** @internal Whether the source may be half-written for as long as it keeps changing, as a file may. */
   readonly mustSettle?: true;
@@ -41,6 +43,9 @@ export interface Definition {
   /** The value, in the reference syntax of settings. */
   readonly template: string;
   readonly line: number;
+  /** Why the value is refused, and a warning about it. Both count only if a setting uses the value. */
+  readonly problem?: string | undefined;
+  readonly warning?: string | undefined;
 }
 
 /** The callbacks that a watched source calls. */
@@ -63,7 +68,10 @@ export interface ConfigReadOptions {
 export interface ConfigSource {
   /** The name in error messages, such as `config.yaml`. */
   readonly name: string;
-  /** Reads all settings of this source. If it throws or rejects, the current settings stay, and it is read again later. */
+  /**
+   * Reads all settings of this source. It may return new values at each call, such as credentials. If it throws or
+   * rejects, the current settings stay, and it is read again later.
+   */
   read(options: { readonly signal: AbortSignal }): ConfigLayer | Promise<ConfigLayer>;
   /** Reports changes to `listener` until the returned function is called. Optional. */
   watch?(listener: ConfigSourceListener): () => void;

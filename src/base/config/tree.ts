@@ -9,6 +9,21 @@ import type { ConfigValues } from './source.ts';
 /** The path of a setting, outermost name first. A list item is named by its index. */
 export type Path = readonly string[];
 
+/** The maximum nesting depth of settings. It prevents a stack overflow, and is far above what real settings need. */
+export const MAX_DEPTH = 100;
+export const TOO_DEEP = `has more than ${MAX_DEPTH} levels`;
+
+/** Returns the start of a path that is longer than {@link MAX_DEPTH}, if there is one. */
+export function findTooDeep(value: unknown, depth = 0): Path | undefined {
+  if (depth > MAX_DEPTH) return [];
+  if (!Array.isArray(value) && !isGroup(value)) return undefined;
+  for (const [name, part] of Object.entries(value)) {
+    const rest = findTooDeep(part, depth + 1);
+    if (rest !== undefined) return [name, ...rest].slice(0, 3);
+  }
+  return undefined;
+}
+
 /** Whether a value is a group: a plain object that holds nested settings. */
 export function isGroup(value: unknown): value is ConfigValues {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && isPlain(value);

@@ -86,7 +86,7 @@ describe('references', () => {
   });
 
   it('the default of a reference may be a negative number', async () => {
-    expect(await read(z.object({ a: z.number() }), { a: '${none:-1}' })).toEqual({ a: -1 });
+    expect(await read(z.object({ a: z.number() }), { a: '${none:--1}' })).toEqual({ a: -1 });
   });
 
   it('a doubled dollar sign escapes a reference', async () => {
@@ -176,10 +176,10 @@ describe('name matching and type coercion', () => {
   it('`status().ignored` lists the settings that the schema does not declare', async () => {
     const sources = [
       defaults({ maxSize: 1, labels: { a: 'b' }, servers: [{ port: 1 }] }),
-      defaults({ maxSice: 2 }, 'shop.json'),
+      defaults({ colour: 2 }, 'shop.json'),
     ];
     const config = await openConfig({ schema, sources });
-    expect(config.status().ignored).toEqual(['maxSice (shop.json)']);
+    expect(config.status().ignored).toEqual(['colour (shop.json)']);
   });
 
   it('rejects settings nested more than 100 levels deep', async () => {

@@ -270,23 +270,6 @@ it('a queued reload succeeds even if the reload in flight fails', async () => {
   ]);
 });
 
-it.each([
-  [{ prot: 2 }, ['prot (changing): is not a setting, and is ignored; did you mean port?']],
-  [{ prot: 2, port: 1 }, []],
-  [{ reporting: true }, []],
-])(
-  'a config warns of a misspelled name only if the intended setting keeps its default: %j',
-  async (values, expected) => {
-    const logged: string[] = [];
-    await using _ = await openConfig({
-      schema: z.object({ port: z.number().default(80) }),
-      sources: [new ChangingSource(values)],
-      log: (_level, message) => logged.push(message),
-    });
-    expect(logged).toEqual(expected);
-  },
-);
-
 const anyRecord = z.record(z.string(), z.unknown());
 
 /** Opens a config with `before`, changes its source to `after`, and returns the reloaded settings. */

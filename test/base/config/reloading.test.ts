@@ -32,6 +32,22 @@ it.each<[string, () => unknown]>([
 });
 let tokens = 0;
 
+it.each([
+  ['polled', 1, undefined],
+  ['watched', 2, new ChangingSource({})],
+])('a %s source that issues new credentials at each read is applied after %i reads', async (_, reads, watched) => {
+  let issued = 0;
+  const vault: ConfigSource = {
+    name: 'vault',
+    read: () => ({ values: { limit: issued++ } }),
+    watch: (listener) => watched?.watch(listener) ?? (() => {}),
+  };
+  const { clock, config } = await open([vault], watched === undefined ? { refreshMs: 60_000 } : {});
+  watched?.change({});
+  await clock.run(90_000);
+  expect([config.value.limit, issued]).toEqual([reads, reads + 1]);
+});
+
 it('a poll that finds the same bytes is no change', async () => {
   const read = () => ({ values: { limit: 1, extra: Buffer.from('certificate') } });
   const { clock, onChange } = await open([{ name: 'vault', read }], { refreshMs: 1000 });
@@ -110,14 +126,6 @@ describe('a file', () => {
     };
     await using config = await openConfig({ schema, sources: [{ name: 'file', read }], settleMs: 0, refreshMs: 1 });
     expect(await new Promise((resolve) => config.subscribe(resolve))).toEqual({ limit: 15 });
-  });
-
-  it.each([
-    ['2', 1],
-    ['1', 0],
-  ])('whose variable a later environment sets to %s without reading it gives %i warnings', async (text, count) => {
-    const { log } = await open([file(await write('.env', 'LIMIT=1\n')), environment({ variables: { LIMIT: text } })]);
-    expect(log).toHaveBeenCalledTimes(count);
   });
 });
 

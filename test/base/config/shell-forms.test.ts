@@ -50,7 +50,10 @@ describe('shell-style references', () => {
     ['${RAW}', 'a${SET}$$'],
     ['${max-size}', 5],
     ['${min-size:3}', '3'],
-    ['${offset:-1}', '-1'],
+    ['${offset:--1}', '-1'],
+    ['${WORKERS:-1}', '1'],
+    ['${PORT:-8080}', '8080'],
+    ['${SET:+5}', '5'],
     ['${A: -5}', ' -5'],
     ['${A:12:30}', '12:30'],
     ['${A:1000:1000}', '1000:1000'],
@@ -73,15 +76,12 @@ describe('shell-style references', () => {
     await expect(read(defaults({ a: '${max-siez}', maxSize: 5 }))).rejects.toThrow('an unknown setting');
   });
 
-  it('warns or throws where `:-` could be read as a minus sign', async () => {
-    expect(await read(defaults({ a: '${PORT:-8080}', b: '${zone:+01:00}' }))).toEqual({
-      value: { a: '8080', b: '+01:00' },
-      warnings: [expect.stringMatching(/^a \(defaults\): .*as in a shell/), expect.stringMatching(/^b .*as a sign/)],
-    });
-    for (const a of ['${RETRIES:-1}', '${port:-8080}'])
-      await expect(read(defaults({ a }))).rejects.toThrow('or ${name: -5} for minus five');
-    expect(await read(defaults({ a: '${SET:-1}' }), shell)).toEqual({ value: { a: 'v' }, warnings: [] });
-  });
+  it.each(['${offset:-1}', '${port:-8080}', '${zone:+01:00}'])(
+    'rejects %s, whose operator may be a sign',
+    async (a) => {
+      await expect(read(defaults({ a }))).rejects.toThrow('or ${name:--5} for minus five');
+    },
+  );
 
   it.each(['port', 'PORT'])(
     'reads the environment variable `PORT` when the setting %s refers to its own name',
@@ -93,10 +93,14 @@ describe('shell-style references', () => {
   );
 
   it('uses the default for an unset variable, even if a setting has a similar name', async () => {
-    expect(await read(defaults({ port: 80, db: { port: '${PORT:5432}' }, url: 'h:${PORT}' }))).toEqual({
-      value: { port: 80, db: { port: '5432' }, url: 'h:80' },
-      warnings: [expect.stringMatching(/^db\.port .*PORT is not set/), expect.stringMatching(/^url .*PORT is not set/)],
-    });
+    const values = { port: 80, db: { port: '${PORT:5432}' } };
+    expect(await read(defaults(values))).toEqual({ value: { port: 80, db: { port: '5432' } }, warnings: [] });
+  });
+
+  it('rejects an unset variable without a default, and names the similar setting', async () => {
+    await expect(read(defaults({ port: 80, url: 'h:${PORT}' }))).rejects.toThrow(
+      'to refer to the setting, write ${port}',
+    );
   });
 });
 
@@ -155,10 +159,14 @@ describe('a .env file', () => {
     expect(warnings[0]).not.toContain(text);
   });
 
-  it('warns of a # that directly follows an unquoted value, but not of a comment', async () => {
-    const { value, warnings } = await read(dotenv('A=pa#ss\nB=b # comment\nC="pa#ss"\nD= # comment'));
-    expect(value).toEqual({ a: 'pa', b: 'b', c: 'pa#ss', d: '' });
-    expect(warnings).toEqual([expect.stringContaining('.env:1: the # ends the value')]);
+  it.each(['A=pa#ss', 'A=#fff'])('rejects %s, whose # would cut the value', async (text) => {
+    await expect(read(dotenv(text))).rejects.toThrow('a # cuts the value of A in line 1');
+    await expect(read(dotenv(text, 'X'), defaults({ b: '${A}' }))).rejects.toThrow('a # cuts the value of A');
+  });
+
+  it('accepts a comment after a value, and a # in quotes', async () => {
+    const text = 'B=b # comment\nC="pa#ss"\nD= # comment\nE="e"# comment';
+    expect(await read(dotenv(text))).toEqual({ value: { b: 'b', c: 'pa#ss', d: '', e: 'e' }, warnings: [] });
   });
 
   it('rejects circular references and exponential expansion', async () => {
@@ -179,19 +187,22 @@ describe('secret leak detection', () => {
   const password = z.string().transform(secret);
   const schema = z.object({ password, url: z.string() });
 
-  it.each<[string, () => ConfigSource, number]>([
-    ['is the secret setting', () => file(write('.env', 'PASSWORD=hunter2\nURL=pg://${PASSWORD}@db')), 1],
-    ['supplies the secret', () => defaults({ url: 'pg://${SET}@db', password: '${SET}' }), 1],
-    ['supplies only part of the secret', () => defaults({ url: 'pg://${SET}', password: 'x${SET}' }), 0],
-    ['is only tested for presence', () => defaults({ url: '${SET:+a}${password:+b}', password: '${SET}' }), 0],
-  ])('warns only about real leaks when a referenced variable %s', async (_, source, count) => {
-    const warnings: string[] = [];
-    await using _config = await openConfig({
-      schema,
-      sources: [source(), shell],
-      log: (_, text) => warnings.push(text),
-    });
-    expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^url .*mark it as secret, too$/)));
+  it.each<[string, () => ConfigSource]>([
+    ['the variable of the secret setting', () => file(write('.env', 'PASSWORD=hunter2\nURL=pg://${PASSWORD}@db'))],
+    ['a variable that supplies the secret', () => defaults({ url: 'pg://${SET}@db', password: '${SET}' })],
+    ['another variable', () => file(write('.env', 'PASSWORD=hunter2\nDSN=pg://${PASSWORD}\nURL=${DSN}/a'))],
+    ['an unknown setting', () => defaults({ password: 'hunter2', dsn: 'pg://${password}', url: '${dsn}/a' })],
+  ])('rejects a plain setting that gets a secret through %s', async (_, source) => {
+    await expect(openConfig({ schema, sources: [source(), shell] })).rejects.toThrow(/url \(.*mark it as secret, too$/);
+  });
+
+  it.each([
+    ['supplies only part of the secret', { url: 'pg://${SET}', password: 'x${SET}' }],
+    ['is only tested for presence', { url: '${SET:+a}${password:+b}', password: '${SET}' }],
+    ['is empty', { url: 'pg://${EMPTY}', password: '${EMPTY}' }],
+  ])('accepts a shared variable that %s', async (_, values) => {
+    await using config = await openConfig({ schema, sources: [defaults(values), shell] });
+    expect(config.status().error).toBeNull();
   });
 
   it('rejects a reference that copies a group containing a secret', async () => {
@@ -218,13 +229,18 @@ describe('an environment variable', () => {
     await expect(openConfig({ schema, sources: [...sources, set({ HOSTS__2: 'd' })] })).rejects.toThrow('hosts (');
   });
 
-  it.each(['${base}', '{"host":"h"}'])(
-    'causes a warning when it replaces a whole group of settings defined as %s',
+  it.each(['${base}', '{"host":"h"}', '${JSON}'])(
+    'is rejected if it replaces a group that is defined as %s',
     async (db) => {
-      const { warnings } = await read(defaults({ base: { host: 'h' }, db }), set({ DB__PORT: '1' }));
-      expect(warnings).toEqual([expect.stringMatching(/^db \(defaults\): is replaced/)]);
+      const sources = [defaults({ base: { host: 'h' }, db }), set({ DB__PORT: '1', JSON: '{"host":"h"}' })];
+      await expect(read(...sources)).rejects.toThrow('db (defaults): is replaced');
     },
   );
+
+  it.each(['${DB_URL}', '${base.host}:80', '[::1]:80'])('may replace the string %s with a group', async (db) => {
+    const { value } = await read(defaults({ base: { host: 'h' }, db }), set({ DB__PORT: '1' }));
+    expect(value['db']).toEqual({ port: '1' });
+  });
 
   it('keeps its leading zeros in a union that accepts a string', async () => {
     const login = z.object({ pin: z.union([z.string(), z.number()]), port: z.number() });
@@ -237,8 +253,7 @@ describe('an environment variable', () => {
 it.each([
   ['${MY-HOST}', 'h'],
   ['${MY-PORT:80}', '80'],
-  ['${offset:+5}', 3],
 ])('a config expands %s to %j without treating the sign as a shell operator', async (a, wanted) => {
-  const { value } = await read(defaults({ a, offset: 3 }), environment({ variables: { 'MY-HOST': 'h' } }));
+  const { value } = await read(defaults({ a }), environment({ variables: { 'MY-HOST': 'h' } }));
   expect(value['a']).toBe(wanted);
 });

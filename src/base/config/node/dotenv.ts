@@ -1,4 +1,5 @@
 /** A parser for `.env` files. */
+import type { Definition } from '../source.ts';
 import { LineError } from './lines.ts';
 
 /** Matches `NAME=`, with an optional `export`. */
@@ -52,9 +53,22 @@ export function templateOf({ text, isLiteral }: DotenvVariable): string {
   return text.replace(/(?<![$\\])\$([A-Z][A-Z\d_]*)\b/g, (bare, name: string) => `\${${name}-${bare}}`);
 }
 
+/** Converts a variable of the file at `path` to its definition, with its problem and warning, if any. */
+export function definitionOf(variable: DotenvVariable, path: string): Definition {
+  const { name, line, endsAtHash } = variable;
+  const warning = ambiguityWarning(variable);
+  return {
+    template: templateOf(variable),
+    line,
+    problem: endsAtHash
+      ? `a # cuts the value of ${name} in line ${line}; put the value in quotes to keep it, or a space before a comment`
+      : undefined,
+    warning: warning && `${path}:${line}: ${warning}`,
+  };
+}
+
 /** A warning for a value that Compose, dotenv and Node.js read differently. */
-export function ambiguityWarning({ text, isLiteral, endsAtHash }: DotenvVariable): string | undefined {
-  if (endsAtHash) return 'the # ends the value; put the value in quotes to keep it, or a space before a comment';
+function ambiguityWarning({ text, isLiteral }: DotenvVariable): string | undefined {
   if (isLiteral)
     return /\$\$\{|\$\{.+\}/.test(text)
       ? 'single quotes keep ${ as it is; use double quotes, with ${NAME} for a reference or $${ for the text ${'

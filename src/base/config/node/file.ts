@@ -12,7 +12,7 @@ import { reasonOf } from '../../core/reason.ts';
 import { ConfigError } from '../config-error.ts';
 import type { ConfigLayer, ConfigSource, ConfigSourceListener } from '../source.ts';
 import { groupByName } from '../tree.ts';
-import { ambiguityWarning, parseDotenv, templateOf } from './dotenv.ts';
+import { definitionOf, parseDotenv, templateOf } from './dotenv.ts';
 import { FileChanges } from './file-changes.ts';
 import { parseJson } from './json.ts';
 import { withLikelyCause, LineError, type ParsedFile } from './lines.ts';
@@ -69,7 +69,7 @@ const FORMATS: Readonly<Record<string, ConfigFormat>> = {
  *
  * In a `.env` file, variables may refer to each other in any order. If a name is defined twice, a reference takes the
  * nearest definition above it, as in a shell. `PATH=${PATH}:/bin` extends the variable of an earlier line or source.
- * Values in single quotes are literal.
+ * Values in single quotes are literal. A `#` directly after an unquoted value is rejected, since it would cut the value.
  *
  * @throws InvalidOptionError
  */
@@ -92,21 +92,14 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
         const text = await changes.read();
         // A full disk can leave an empty file. Accepting it would reset all its settings.
         if (text.trim() === '') throw fileError(name, 'the file is empty; if that is intended, add a comment to it');
-        const {
-          lineOf,
-          warnings: lineWarnings,
-          ...layer
-        } = await parseText(text, format, variables).catch((error: unknown) => {
+        const { lineOf, ...layer } = await parseText(name, text, format, variables).catch((error: unknown) => {
           throw error instanceof LineError ? withLikelyCause(error, text) : error;
         });
         const placeOf = (at: readonly string[]): string | undefined => {
           const line = lineOf(at);
           return line === undefined ? undefined : `${name}:${line}`;
         };
-        const warnings = lineWarnings.flatMap((warning) =>
-          warning.message === undefined ? [] : `${name}:${warning.line}: ${warning.message}`,
-        );
-        return { ...layer, placeOf, warnings, mustSettle: true } as ConfigLayer;
+        return { ...layer, placeOf, mustSettle: true } as ConfigLayer;
       } catch (error) {
         const isMissing = (error as { readonly code?: unknown }).code === 'ENOENT';
         if (isMissing && isOptional) return { values: {}, mustSettle: true };
@@ -141,10 +134,7 @@ function fileError(place: string, message: string): ConfigError {
   return new ConfigError([{ setting: '', message, place }]);
 }
 
-interface ParsedLayer extends ParsedFile, Pick<ConfigLayer, 'variables' | 'definitions' | 'variableOf'> {
-  /** Warnings by line. Entries without a message are ignored. */
-  readonly warnings: readonly { readonly line: number; readonly message: string | undefined }[];
-}
+type ParsedLayer = ParsedFile & Omit<ConfigLayer, 'values'>;
 
 const PARSERS = { json: parseJson, yaml: parseYaml, toml: parseToml };
 
@@ -153,28 +143,29 @@ const BARE_DOLLAR = /^(?!\s*\/\/)[^#]*\$(?:\$(?![${])|[A-Z][A-Z\d_]+\b)/;
 const BARE_DOLLAR_WARNING =
   'a $ without { is not replaced; write ${NAME} for a variable, and pass passwords in variables';
 
-async function parseText(text: string, format: ConfigFormat, options: VariablesOptions): Promise<ParsedLayer> {
+async function parseText(
+  path: string,
+  text: string,
+  format: ConfigFormat,
+  options: VariablesOptions,
+): Promise<ParsedLayer> {
   if (format !== 'env') {
-    const lineWarnings = text
+    const warnings = text
       .split('\n')
-      .flatMap((line, i) => (BARE_DOLLAR.test(line) ? { line: i + 1, message: BARE_DOLLAR_WARNING } : []));
-    return { ...(await PARSERS[format](text)), warnings: lineWarnings };
+      .flatMap((line, i) => (BARE_DOLLAR.test(line) ? `${path}:${i + 1}: ${BARE_DOLLAR_WARNING}` : []));
+    return { ...(await PARSERS[format](text)), warnings };
   }
   const parsed = parseDotenv(text);
-  const definitions = groupByName(
-    parsed.map((variable) => [variable.name, { template: templateOf(variable), line: variable.line }]),
-  );
-  const { values, variableOf } = variablesToSettings(
+  const definitions = groupByName(parsed.map((variable) => [variable.name, definitionOf(variable, path)]));
+  const settings = variablesToSettings(
     Object.fromEntries(parsed.map((variable) => [variable.name, templateOf(variable)])),
     options,
   );
   return {
-    values,
+    ...settings,
     variables: Object.fromEntries(parsed.map(({ name, text }) => [name, text])),
     definitions,
-    variableOf,
-    warnings: parsed.map((variable) => ({ line: variable.line, message: ambiguityWarning(variable) })),
-    lineOf: (path) => definitions.get(variableOf(path) ?? '')?.at(-1)?.line,
+    lineOf: (at) => definitions.get(settings.variableOf(at) ?? '')?.at(-1)?.line,
   };
 }
 

@@ -1,5 +1,6 @@
 import { checkList } from '../../core/options.ts';
-import type { ConfigSource, ConfigValues } from '../source.ts';
+import { splitName } from '../config-error.ts';
+import type { ConfigLayer, ConfigSource, ConfigValues } from '../source.ts';
 import { merge, valueAt } from '../tree.ts';
 
 /** A flag: `--port`, `--port=8080`, `--database.host`. */
@@ -16,10 +17,11 @@ const FLAG = /^--(?!-)([^=]+)(?:=([^]*))?$/;
  */
 export function flags(args: readonly string[] = process.argv.slice(2)): ConfigSource {
   const checkedArgs = checkList('args', args, 'arguments');
-  const values = parseFlags(checkedArgs);
-  const flagNameOf = (path: readonly string[]): string | undefined =>
-    valueAt(values, path) === undefined ? undefined : `--${path.join('.')}`;
-  return { name: 'flags', read: () => ({ values, placeOf: flagNameOf }) };
+  const read = (): ConfigLayer => {
+    const values = parseFlags(checkedArgs);
+    return { values, placeOf: (path) => (valueAt(values, path) === undefined ? undefined : `--${path.join('.')}`) };
+  };
+  return { name: 'flags', read };
 }
 
 function parseFlags(args: readonly string[]): ConfigValues {
@@ -39,7 +41,10 @@ function parseFlags(args: readonly string[]): ConfigValues {
   }
   const groups = Array.from(valuesByName, ([name, values]) => {
     const value: unknown = values.length === 1 ? values[0] : values;
-    return name.split('.').reduceRight<unknown>((inner, part) => Object.fromEntries([[part, inner]]), value);
+    return splitName(name, '.', 'flags').reduceRight<unknown>(
+      (inner, part) => Object.fromEntries([[part, inner]]),
+      value,
+    );
   });
   return merge([{}, ...groups]) as ConfigValues;
 }

@@ -2,10 +2,9 @@
  * A JSON parser for settings files. Unlike `JSON.parse`, it records the line of each setting, and its errors never
  * quote the file.
  */
-import type { Path } from '../tree.ts';
+import { MAX_DEPTH, type Path } from '../tree.ts';
 import { checkNumberLiteral, LineError, LineIndex, type ParsedFile } from './lines.ts';
 
-const MAX_DEPTH = 100;
 /** Whitespace, line comments and block comments. */
 const TRIVIA = /(?:\s+|\/\/[^\n]*|\/\*[^]*?\*\/)*/y;
 const STRING = /"(?:[^"\\\n]|\\.)*"/y;

@@ -1,6 +1,6 @@
 /** Parses TOML settings files with `smol-toml`, and finds the line number of each setting. */
 import { tryOrUndefined } from '../../core/callback-results.ts';
-import { isGroup, type Path } from '../tree.ts';
+import { findTooDeep, isGroup, MAX_DEPTH, type Path } from '../tree.ts';
 import { LineError, LineIndex, type ParsedFile } from './lines.ts';
 import { loadToml } from './load.ts';
 
@@ -11,7 +11,13 @@ export async function parseToml(text: string): Promise<ParsedFile> {
   const { parse, TomlError } = await loadToml();
   try {
     let lines: LineIndex | undefined;
-    return { values: parse(text), lineOf: (path) => (lines ??= indexLines(text, parse)).get(path) };
+    const values = parse(text);
+    // Dotted keys nest without any limit of the parser.
+    if (findTooDeep(values) !== undefined) {
+      const line = text.split('\n').findIndex((each) => each.split('.', MAX_DEPTH).length === MAX_DEPTH) + 1;
+      throw new LineError(line || 1, `values are nested more than ${MAX_DEPTH} levels deep`);
+    }
+    return { values, lineOf: (path) => (lines ??= indexLines(text, parse)).get(path) };
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     // Keep only the first line of the message. The rest quotes the file.

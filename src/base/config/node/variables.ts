@@ -4,7 +4,7 @@
  */
 import { InvalidOptionError } from '../../core/errors.ts';
 import { checkOptionKeys, checkOptions, checkRecord } from '../../core/options.ts';
-import { ConfigError, type ConfigProblem } from '../config-error.ts';
+import { splitName, type ConfigProblem } from '../config-error.ts';
 import type { ConfigSource, ConfigValues } from '../source.ts';
 import { isGroup, pathKey, type Path } from '../tree.ts';
 
@@ -25,6 +25,9 @@ export interface VariablesOptions {
 interface SettingVariables {
   readonly values: ConfigValues;
   readonly variableOf: (path: Path) => string | undefined;
+  /** The variables that define a setting again, such as both `no_proxy` and `NO_PROXY`. */
+  readonly conflicts: readonly ConfigProblem[];
+  readonly isShared: boolean;
 }
 
 /** Validates the options `prefix` and `names`. @throws InvalidOptionError */
@@ -42,17 +45,12 @@ export function checkVariables(options: VariablesOptions): VariablesOptions {
   return { ...(prefix !== undefined && { prefix }), names };
 }
 
-/**
- * Converts variables to settings by their names.
- *
- * @param conflicts - collects the variables that define a setting again
- * @throws ConfigError for such a variable, without `conflicts`
- */
+/** Converts variables to settings by their names. @throws ConfigError for a name with too many levels */
 export function variablesToSettings(
   variables: Readonly<Record<string, string | undefined>>,
   { prefix, names = {} }: VariablesOptions,
-  conflicts?: ConfigProblem[],
 ): SettingVariables {
+  const conflicts: ConfigProblem[] = [];
   const values = newGroup();
   const variableByPath = new Map<string, string>();
   for (const [variable, text] of Object.entries(variables)) {
@@ -61,11 +59,9 @@ export function variablesToSettings(
     variableByPath.set(pathKey(path), variable);
     if (setIfAbsent(values, path, text)) continue;
     const message = 'is set twice, or both as a value and as an object; remove one of the variables';
-    const problem = { setting: path.join('.'), message, place: variable };
-    if (conflicts === undefined) throw new ConfigError([problem]);
-    conflicts.push(problem);
+    conflicts.push({ setting: path.join('.'), message, place: variable });
   }
-  return { values, variableOf: (path) => variableByPath.get(pathKey(path)) };
+  return { values, variableOf: (path) => variableByPath.get(pathKey(path)), conflicts, isShared: prefix === '' };
 }
 
 /** Creates an object without a prototype, so that names such as `constructor` are ordinary keys. */
@@ -85,10 +81,10 @@ function setIfAbsent(group: Record<string, unknown>, [name = '', ...rest]: Path,
 }
 
 function pathOf(variable: string, prefix: string | undefined, names: Readonly<Record<string, string>>): Path | null {
-  if (Object.hasOwn(names, variable)) return names[variable]!.split('.');
+  if (Object.hasOwn(names, variable)) return splitName(names[variable]!, '.', variable);
   // Match the prefix case-insensitively: names may be lower case on Windows, or when typed by hand.
   if (prefix === undefined || !variable.toLowerCase().startsWith(prefix.toLowerCase())) return null;
-  const path = variable.slice(prefix.length).split('__').map(camelCase);
+  const path = splitName(variable.slice(prefix.length), '__', 'a variable').map(camelCase);
   return path.includes('') ? null : path;
 }
 
@@ -123,10 +119,8 @@ export function environment(options: EnvironmentOptions = {}): ConfigSource {
       const userVariables = Object.entries(variables).filter(
         ([name]) => !links.has(name) || Object.hasOwn(names, name),
       );
-      // Without a prefix, most variables belong to other programs, such as both `no_proxy` and `NO_PROXY`.
-      const conflicts = prefix === '' ? [] : undefined;
-      const { values, variableOf } = variablesToSettings(Object.fromEntries(userVariables), checked, conflicts);
-      return { values, placeOf: variableOf, variableOf, variables, ...(conflicts && { conflicts }) };
+      const settings = variablesToSettings(Object.fromEntries(userVariables), checked);
+      return { ...settings, placeOf: settings.variableOf, variables };
     },
   };
 }

@@ -1,11 +1,13 @@
 /** Parses YAML settings files with the `yaml` package, and records the line number of each setting. */
-import type { Path } from '../tree.ts';
+import { MAX_DEPTH, type Path } from '../tree.ts';
 import { checkNumberLiteral, LineError, LineIndex, NO_BREAK_SPACE, type ParsedFile } from './lines.ts';
 import { loadYaml, type YamlNode, type YamlPair } from './load.ts';
 
 const NOT_A_SETTING_MESSAGE = 'a line is not a setting such as port: 80; there must be a space after the colon';
+const TOO_DEEP_MESSAGE = `values are nested more than ${MAX_DEPTH} levels deep`;
 /** Our own messages for the parser's error codes. The parser's messages may quote the file, and so leak secrets. */
 const ERROR_MESSAGES: Readonly<Record<string, string>> = {
+  RESOURCE_EXHAUSTION: TOO_DEEP_MESSAGE,
   TAB_AS_INDENT: 'a line is indented with a tab: use spaces',
   BAD_INDENT: 'a line is indented differently from its neighbours, or an earlier bracket is not closed',
   MISSING_CHAR: 'a quote, a bracket, a comma or a colon is missing',

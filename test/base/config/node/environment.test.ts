@@ -163,16 +163,6 @@ it('`environment` treats an unclosed reference in a variable as literal text', a
   expect(config.value.password).toBe('a${b');
 });
 
-it('a config warns about a variable that separates nested names with `_` instead of `__`', async () => {
-  const logged: string[] = [];
-  await using _ = await openConfig({
-    schema: z.object({ database: z.object({ host: z.string() }).default({ host: 'local' }) }),
-    sources: [environment({ prefix: 'SHOP_', variables: { SHOP_DATABASE_HOST: 'db' } })],
-    log: (_level, message) => logged.push(message),
-  });
-  expect(logged).toEqual([expect.stringContaining('did you mean database.host?')]);
-});
-
 it('a variable keeps its resolved references before an unclosed reference', async () => {
   const variables = { SHOP_PORT: '80', SHOP_DATABASE__URL: 'db:${port}/a${b' };
   expect(await read(environment({ prefix: 'SHOP_', variables }))).toMatchObject({ database: { url: 'db:80/a${b' } });
@@ -187,12 +177,9 @@ it('an unclosed reference in another source is rejected when a variable refers t
 it('the search for a misspelled variable ends if the schema returns a circular value', async () => {
   const value: Record<string, unknown> = { port: 1 };
   value['self'] = value;
-  const logged: string[] = [];
-  const config = await openConfig({
+  const opening = openConfig({
     schema: z.object({ port: z.number().optional() }).transform(() => value),
     sources: [environment({ prefix: 'SHOP_', variables: { SHOP_PROT: '2' } })],
-    log: (_level, message) => logged.push(message),
   });
-  await config.close();
-  expect(logged).toHaveLength(1);
+  await expect(opening).rejects.toThrow('did you mean port?');
 });
