@@ -28,14 +28,15 @@ export function checkSpelling(
   const referenced = new Set(
     references.resolvedReferences.flatMap(({ to }) => to.map((_, i) => pathKey(to.slice(0, i + 1)))),
   );
-  const usedVariables = new Set(references.uses.map(({ name }) => name));
+  const usesByName = Map.groupBy(references.uses, ({ name }) => name);
   const settingsByGroup = new Map<string, readonly Path[]>();
   for (const path of names.findUndeclared(input)) {
     // Some schemas pass unknown names on. If the value has changed, the schema has a rule for the name.
     if (!names.isUnknown(path) && !isDeepEqual(valueAt(value, path), valueAt(input, path))) continue;
     const index = layers.findLastIndex(({ values }) => valueAt(values, path) !== undefined);
     const layer = layers[index];
-    if (referenced.has(pathKey(path)) || usedVariables.has(layer?.variableOf?.(path) ?? '')) continue;
+    const uses = usesByName.get(layer?.variableOf?.(path) ?? '') ?? [];
+    if (referenced.has(pathKey(path)) || uses.some((use) => pathKey(use.path) !== pathKey(path))) continue;
     const parent = path.slice(0, -1);
     const settings = settingsByGroup.getOrInsertComputed(JSON.stringify(parent), () => [
       ...names.declaredIn(parent),

@@ -44,7 +44,8 @@ describe('a schema that passes unknown names on', () => {
   });
 
   it('does not hide a misspelled setting', async () => {
-    await expect(openConfig({ schema: loose, sources: [defaults({ prot: 1 })] })).rejects.toThrow('did you mean port?');
+    const sources = [environment({ prefix: 'S_', variables: { S_PROT: '1' } })];
+    await expect(openConfig({ schema: loose, sources })).rejects.toThrow('did you mean port?');
   });
 });
 

@@ -33,15 +33,6 @@ describe('the configuration of quorate supervise', () => {
     expect([options.versions, options.programs]).toEqual([join(folder, 'versions'), { a: { command } }]);
   });
 
-  it('warns about each misplaced key', async () => {
-    const warn = vi.fn();
-    await readConfig(configure({ programs: { a: { command }, b: { command, restarts: 3 } }, canaryMs: 5 }).path, warn);
-    expect(warn.mock.calls.flat()).toEqual([
-      'canaryMs is ignored: it belongs in rollout',
-      'programs.b.restarts is ignored: it belongs in giveUp',
-    ]);
-  });
-
   it.each([
     [{}, 'unless fleet is set'],
     [{ programs: {}, fleet: {} }, 'unless fleet is set'],

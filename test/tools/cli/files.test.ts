@@ -44,23 +44,22 @@ describe('the configuration of an agent', () => {
     await expect(read(content)).rejects.toThrow(message);
   });
 
-  it('warns about `fleet.secret` and suggests `secretFile`', async () => {
-    const { warnings } = await read('{ "fleet": { "store": "etcd://store", "secret": "x" } }');
-    expect(warnings).toEqual(['fleet.secret is ignored: there is no such option; did you mean secretFile?']);
+  it('refuses `fleet.secret` and suggests `secretFile`', async () => {
+    await expect(read('{ "fleet": { "store": "etcd://store", "secret": "x" } }')).rejects.toThrow(
+      'fleet.secret (did you mean secretFile?)',
+    );
   });
 
-  it('warns about a duplicate key and uses the last value', async () => {
-    const { options, warnings } = await read('{ "keepRuns": 1,\n"keepRuns": 2, "programs": {} }');
-    expect([options.keepRuns, warnings]).toEqual([2, [expect.stringContaining('line 2: a name appears twice')]]);
+  it('refuses a duplicate key', async () => {
+    await expect(read('{ "keepRuns": 1,\n"keepRuns": 2, "programs": {} }')).rejects.toThrow(
+      'line 2: a name appears twice',
+    );
   });
 
-  it('drops unknown keys and suggests the closest name or the right section', async () => {
-    const { options, warnings } = await read('{ "gateMS": 1, "programs": { "a": { "canaryMs": 1, "cwd": "/" } } }');
-    expect(options).toEqual({ programs: { a: { cwd: '/' } } });
-    expect(warnings).toEqual([
-      'gateMS is ignored: there is no such option; did you mean gateMs?',
-      'programs.a.canaryMs is ignored: it belongs in rollout',
-    ]);
+  it('refuses all unknown keys at once, with the closest name or the right section', async () => {
+    await expect(read('{ "gateMS": 1, "owner": 1, "programs": { "a": { "canaryMs": 1 } } }')).rejects.toThrow(
+      'gateMS (did you mean gateMs?), owner (remove it), programs.a.canaryMs (it belongs in rollout)',
+    );
   });
 });
 

@@ -127,23 +127,13 @@ describe('quorate supervise', () => {
     expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(message) });
   });
 
-  it.runIf(isThorough)('warns about ignored configuration keys and says where they belong', async () => {
-    const a = { command: ['sleep', '1000'], outputBytes: 100, restarts: 3, retries: 3 };
-    const { config } = configure({ programs: { a }, canaryMs: 5 });
-    const child = spawn(process.execPath, [program('main'), 'supervise', config], {
-      stdio: ['ignore', 'ignore', 'pipe'],
+  it('refuses an unknown configuration key with exit code 2', async () => {
+    const { config } = configure({ programs: { a: { command: ['sleep', '1000'], restarts: 3 } } });
+    const { code, error } = await quorate('supervise', config);
+    expect({ code, error }).toEqual({
+      code: 2,
+      error: expect.stringContaining('programs.a.restarts (it belongs in giveUp)'),
     });
-    running.push(child);
-    let said = '';
-    child.stderr.on('data', (data) => void (said += data));
-    await expect
-      .poll(() => said.trim().split('\n'))
-      .toEqual([
-        'quorate: WARNING: canaryMs is ignored: it belongs in rollout',
-        'quorate: WARNING: programs.a.outputBytes is ignored: it belongs beside programs',
-        'quorate: WARNING: programs.a.restarts is ignored: it belongs in giveUp',
-        'quorate: WARNING: programs.a.retries is ignored: there is no such option',
-      ]);
   });
 
   it('stops the programs it has started when the fleet configuration is invalid', async () => {

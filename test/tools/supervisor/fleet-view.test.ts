@@ -105,3 +105,8 @@ it('a downloading host counts as offline only if that version already runs in th
   });
   expect(isAway).toEqual([true, false]);
 });
+
+it('a program of a stored plan runs without the unknown keys that an earlier release stored', () => {
+  const web = { command: ['run'], hosts: ['a'], stopMS: 5 };
+  expect(targetOptionsOf({ ...viewWith({}), plan: { programs: { web } } }, 'a', 'web')).toEqual({ command: ['run'] });
+});

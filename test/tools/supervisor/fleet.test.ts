@@ -45,6 +45,13 @@ class FleetFixture extends VirtualTime {
 }
 
 describe('a fleet', () => {
+  it.each([
+    ['a plan', { programs: {}, owner: 'ann' }],
+    ['programs.web', { programs: { web: { command: ['web'], hosts: ['a'], owner: 'ann' } } }],
+  ])('refuses an unknown key in %s', async (name, plan) => {
+    await expect(new FleetFixture().fleet.set(plan)).rejects.toThrow(`owner is not an option of ${name}`);
+  });
+
   it('gives each agent only its own programs, and nothing before there is a plan', async () => {
     const scene = new FleetFixture();
     const [{ setPrograms }] = [scene.join('a'), scene.join('b')];

@@ -4,7 +4,8 @@
  */
 import { evictOldest } from '../../../base/collections/evict.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
 import { reporter, warn } from '../../../base/core/report.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
@@ -125,9 +126,8 @@ export class QueueSchedules {
   async define(name: string, options: ScheduleDefinition & CallOptions): Promise<RunningSchedule> {
     checkName('the name of the schedule', name);
     checkOptions('definition', options, 'an object with cron or everyMs');
-    const signal = checkSignal(
-      checkOptionKeys('schedule', options, `${DEFINITION_KEYS} signal`, this.#link.reporting).signal,
-    );
+    refuseUnknownKeys('a schedule', options, `${DEFINITION_KEYS} signal`);
+    const signal = checkSignal(options.signal);
     const { engine, reporting } = this.#link;
     const definition = checkSize(checkDefinition(options, reporting));
     if (definition.runBy === 'workers' && engine.dueSchedules === undefined) {

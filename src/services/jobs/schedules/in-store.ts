@@ -4,6 +4,7 @@
  */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { checkJsonChange } from '../../../base/core/json-loss.ts';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
@@ -84,7 +85,7 @@ export async function openSchedule<Input = undefined>(
     throw new InvalidOptionError('store', store, 'a CoordinationStore');
   checkOptionKeys('openSchedule', checkOptions('options', options), `${RUN_KEYS} signal`);
   checkOptions('definition', definition, 'an object with cron or everyMs');
-  checkOptionKeys('a schedule', definition as ScheduleDefinition, DEFINITION_KEYS);
+  refuseUnknownKeys('a schedule', definition, DEFINITION_KEYS);
   const [{ clock }, key] = [store, keyOf(checkName('the name of the schedule', name))];
   const logging = { log: options.log ?? logOf(store) };
   const checked = checkDefinition(definition, logging);

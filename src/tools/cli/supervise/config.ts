@@ -3,10 +3,8 @@ import { dirname, resolve } from 'node:path';
 import { parseJson } from '../../../base/config/node/json.ts';
 import { LineError } from '../../../base/config/node/lines.ts';
 import { readTextFile } from '../../../base/config/node/text-file.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
-import { tryParseJson } from '../../../base/core/json.ts';
-import { pickOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import { suggestName } from '../../../base/core/spelling.ts';
@@ -50,7 +48,7 @@ const SECTION_KEYS = {
   fleet: 'name host store members cluster secretFile',
 };
 
-/** The section that each key belongs in, for warnings about misplaced options. */
+/** The section that each key belongs in, for errors about misplaced options. */
 const SECTIONS = [
   [TOP_KEYS, 'beside programs'],
   [PROGRAM_KEYS, 'in a program'],
@@ -64,15 +62,15 @@ type Warn = (text: string) => void;
 /**
  * Reads a configuration.
  *
- * @param warn - receives a warning for each unknown key
- * @throws InvalidOptionError
+ * @param warn - receives a warning for each `cwd` that deploys do not change
+ * @throws InvalidOptionError; QuorateError with code `unknown-option` for any unknown key
  */
 export async function readConfig(path: string, warn: Warn): Promise<Configuration> {
   const folder = dirname(resolve(path));
-  const file = await readJsonFile('CONFIG', path, warn);
+  const file = await readJsonFile('CONFIG', path);
   if (!isObject(file))
     throw new InvalidOptionError('CONFIG', path, 'a file with an object that has directory and programs');
-  const config = withKnownKeys(file, warn);
+  const config = checkKeys(file);
   const { gate, fleet = null, programs, versions, directory, ...others } = config;
   if ((programs === undefined) === (fleet === null))
     throw invalidSecret('programs', programs, 'set, unless fleet is set');
@@ -123,41 +121,38 @@ function resolvePrograms(
 }
 
 /** Reads a hand-written JSON file. @throws InvalidOptionError, with the line number of a syntax error */
-export async function readJsonFile(option: string, path: string, warn: Warn): Promise<unknown> {
-  let text = '';
+export async function readJsonFile(option: string, path: string): Promise<unknown> {
   try {
-    text = await readTextFile(path);
-    return parseJson(text).values;
+    return parseJson(await readTextFile(path)).values;
   } catch (error) {
     const reason = `${error instanceof LineError ? `line ${error.line}: ` : ''}${reasonOf(error)}`;
-    const value = tryParseJson(text); // valid JSON with a duplicate key gets only a warning
-    if (value === undefined) throw new InvalidOptionError(option, path, `a file with JSON (${reason})`);
-    warn(`${path}, ${reason}`);
-    return value;
+    throw new InvalidOptionError(option, path, `a file with JSON (${reason})`);
   }
 }
 
-/** Warns of unknown keys and removes them, so that `openAgent` does not warn again. */
-function withKnownKeys(file: object, warn: Warn): ConfigFile {
-  const pickKnown = (path: string, part: unknown, keys: string): unknown => {
-    if (!isObject(part)) return part;
+/** Throws one error that lists all unknown keys. */
+function checkKeys(file: object): ConfigFile {
+  const unknownIn = (path: string, part: unknown, keys: string): string[] => {
     const names = keys.split(/\s+/);
-    for (const name of Object.keys(part)) if (!names.includes(name)) warn(ignoredKeyWarning(path, name, names));
-    return pickOptions(part, keys);
+    const unknown = isObject(part) ? Object.keys(part).filter((name) => !names.includes(name)) : [];
+    return unknown.map((name) => describeUnknownKey(path, name, names));
   };
-  const config = pickKnown('', file, TOP_KEYS) as Record<string, unknown>;
-  const programs = isObject(config.programs) ? (config.programs as Record<string, unknown>) : {};
-  for (const name in programs) programs[name] = pickKnown(`programs.${name}.`, programs[name], PROGRAM_KEYS);
-  for (const [name, keys] of Object.entries(SECTION_KEYS))
-    if (name in config) config[name] = pickKnown(`${name}.`, config[name], keys);
-  return config as unknown as ConfigFile;
+  const config = file as Record<string, unknown>;
+  const programs = isObject(config.programs) ? Object.entries(config.programs) : [];
+  const problems = [
+    ...unknownIn('', file, TOP_KEYS),
+    ...programs.flatMap(([name, program]) => unknownIn(`programs.${name}.`, program, PROGRAM_KEYS)),
+    ...Object.entries(SECTION_KEYS).flatMap(([name, keys]) => unknownIn(`${name}.`, config[name], keys)),
+  ];
+  if (problems.length === 0) return file as ConfigFile;
+  throw new QuorateError('unknown-option', `the configuration has unknown keys: ${problems.join(', ')}`);
 }
 
-function ignoredKeyWarning(path: string, name: string, names: readonly string[]): string {
+function describeUnknownKey(path: string, name: string, names: readonly string[]): string {
   const suggestion = suggestName(name, names);
   const section = SECTIONS.find(([keys]) => keys.split(/\s+/).includes(name))?.[1];
-  const unknown = `there is no such option${suggestion === undefined ? '' : `; did you mean ${suggestion}?`}`;
-  return `${path}${name} is ignored: ${section === undefined ? unknown : `it belongs ${section}`}`;
+  const otherwise = suggestion === undefined ? 'remove it' : `did you mean ${suggestion}?`;
+  return `${path}${name} (${section === undefined ? otherwise : `it belongs ${section}`})`;
 }
 
 function isObject(value: unknown): value is object {

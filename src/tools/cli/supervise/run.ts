@@ -61,7 +61,7 @@ export async function runSuperviseCommand(command: SuperviseCommand, { out, erro
   const { fleet, store } = await openFleet(config.fleet, config.options);
   try {
     if (command.type === 'plan') {
-      await fleet.set((await readJsonFile('FILE', command.file, warn)) as FleetPlan);
+      await fleet.set((await readJsonFile('FILE', command.file)) as FleetPlan);
       const { change } = await fleet.status();
       if (change?.phase === 'forward') print(change, `${changeText(change)}; see quorate deploy status`);
       return 0;

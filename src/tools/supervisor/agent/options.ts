@@ -8,6 +8,7 @@ import {
   checkOptionKeys,
   checkOptions,
   checkRecord,
+  pickOptions,
 } from '../../../base/core/options.ts';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import { createRestartBackoff, type GrowingWaitsOptions } from '../restarts/restart-backoff.ts';
@@ -178,7 +179,12 @@ export function checkAgent(options: AgentOptions, assigned: Readonly<Record<stri
       `the name of a folder in ${versions}: the version to run until the first deploy`,
     );
   return {
-    programs: checkPrograms(options.programs ?? assigned),
+    programs: checkPrograms(
+      options.programs ??
+        Object.fromEntries(
+          checkProgramEntries(assigned).map(([name, program]) => [name, storedProgramOptions(program)]),
+        ),
+    ),
     rules: {
       strategy,
       waits: createRestartBackoff(waits),
@@ -194,6 +200,14 @@ export function checkAgent(options: AgentOptions, assigned: Readonly<Record<stri
     keepRuns: checkNumber('keepRuns', keepRuns, { min: 1, max: 1000 }),
     ...((resolveOnError(options) ?? options.log) !== undefined && { report: reporter(options, AGENT_PROBLEM) }),
   };
+}
+
+/**
+ * Returns the options of a program in a stored plan. Stored format: releases up to 1.1.0 stored unknown keys too, and
+ * ignored them.
+ */
+export function storedProgramOptions(program: ProgramOptions): ProgramOptions {
+  return pickOptions(program, PROGRAM_KEYS);
 }
 
 /** Validates the agent's state directory, and returns its absolute path. @throws InvalidOptionError */

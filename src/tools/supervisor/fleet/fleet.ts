@@ -1,12 +1,13 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
 import { reporter, createWarnOnce, type Report, type ReportOptions, type WarnOnce } from '../../../base/core/report.ts';
 import { checkSignal, sleep, retryTemporary } from '../../../base/waiting/index.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import type { CoordinationStore } from '../../../services/coordination/store.ts';
 import type { Agent } from '../agent/agent.ts';
-import { checkPrograms, checkVersion, checkProgramEntries, checkRedacted } from '../agent/options.ts';
+import { PROGRAM_KEYS, checkPrograms, checkVersion, checkProgramEntries, checkRedacted } from '../agent/options.ts';
 import { checkDeploy, type VersionSource } from '../agent/source.ts';
 import { confirmChange } from '../rollout/changes.ts';
 import { checkRollout, type RolloutOptions } from '../rollout/rollout.ts';
@@ -91,12 +92,13 @@ export class Fleet {
    * whose `command`, `cwd` or `env` changed restart one after the other, as in an upgrade, and roll back if that fails:
    * see `change` in {@link Fleet.status}.
    *
-   * @throws InvalidOptionError, and the errors of the store
+   * @throws InvalidOptionError; QuorateError with code `unknown-option` for any unknown key; the errors of the store
    */
   async set(plan: FleetPlan, options?: CallOptions): Promise<void> {
     const { programs, version } = checkRedacted(plan, () => checkOptions('plan', plan, 'an object with programs'));
-    checkOptionKeys('a plan', plan, 'programs version', this.#warnOnce);
+    refuseUnknownKeys('a plan', plan, 'programs version');
     for (const [program, definition] of checkProgramEntries(programs)) {
+      refuseUnknownKeys(`programs.${program}`, definition, `${PROGRAM_KEYS} hosts`);
       const { hosts, ...programOptions } = definition;
       checkPrograms({ [program]: programOptions });
       if (!Array.isArray(hosts)) throw new InvalidOptionError(`programs.${program}.hosts`, hosts, 'a list of hosts');

@@ -6,7 +6,7 @@
 import { QuorateError } from '../../../base/core/errors.ts';
 import { tryParseJson } from '../../../base/core/json.ts';
 import type { Entry } from '../../../services/coordination/entry.ts';
-import type { ProgramOptions } from '../agent/options.ts';
+import { storedProgramOptions, type ProgramOptions } from '../agent/options.ts';
 import type { VersionSource } from '../agent/source.ts';
 import type { ProgramState } from '../restarts/supervision.ts';
 import {
@@ -150,7 +150,7 @@ export function targetVersionOf(view: FleetView, host: string, program: string):
  * options until the rollout reaches it.
  */
 export function targetOptionsOf(view: FleetView, host: string, program: string): ProgramOptions {
-  const { hosts: _, ...planned } = view.plan.programs[program]!;
+  const planned = storedProgramOptions(view.plan.programs[program]!);
   const start = startSpecOf(view, host, program);
   if (start === undefined || JSON.stringify(start) === JSON.stringify(toStartSpec(planned, start.version)))
     return planned;

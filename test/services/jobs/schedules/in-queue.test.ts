@@ -355,6 +355,11 @@ describe('schedule definitions', () => {
     expect(await define(current, 'a')).toBe('a');
   });
 
+  it('refuses a definition with an unknown key', async () => {
+    const bounded = { cron: '0 9 * * *', endDate: '2030-01-01' };
+    await expect(world().replica().schedule('s', bounded)).rejects.toThrow('endDate is not an option of a schedule');
+  });
+
   it.each([
     [{ tz: 'America/New_York' }, 14, /^$/],
     [{ timezone: 'Europe/Berlin' }, 8, /^$/],

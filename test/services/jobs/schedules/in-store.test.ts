@@ -192,6 +192,8 @@ it('`openSchedule` rejects invalid input before storing anything', async () => {
   await expect(openSchedule({} as never, 's', daily, handler)).rejects.toThrow('a CoordinationStore');
   await expect(openSchedule(store, 'a/b', daily, handler)).rejects.toThrow('the name of the schedule');
   await expect(openSchedule(store, 's', { cron: '0 0 30 2 *' }, handler)).rejects.toThrow('never fires');
+  const bounded = { ...daily, endDate: '2030-01-01' };
+  await expect(openSchedule(store, 's', bounded, handler)).rejects.toThrow('endDate is not an option');
   await expect(openSchedule(store, 's', daily, {} as never)).rejects.toThrow('handler');
   await expect(openSchedule(store, 's', daily, handler, { ttlMs: 0 })).rejects.toThrow('ttlMs');
   await expect(openSchedule(unfenced, 's', daily, handler)).rejects.toMatchObject({ code: 'no-fencing' });
