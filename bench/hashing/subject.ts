@@ -44,7 +44,7 @@ const loaders: Readonly<Record<string, () => Promise<(names: readonly string[]) 
   },
   jump: async () => {
     const { JumpHash } = await import('quorate/hashing');
-    return (names) => new JumpHash(names);
+    return (names) => new JumpHash(names.map((_, shard) => `shard-${String(shard).padStart(6, '0')}`));
   },
   hashring: async () => {
     const { default: HashRing } = await import('hashring');

@@ -47,8 +47,8 @@ export function coercionsOf(value: unknown): unknown[] {
 }
 
 /**
- * Matches text in brackets or quotes, such as `['a','b']`, but no IPv6 address. Splitting it at commas would leave those
- * characters in the items, so the string itself takes the place of the list.
+ * Matches text in brackets or quotes, such as `['a','b']`, but no IPv6 address. Splitting it at commas would leave
+ * those characters in the items, so the string itself takes the place of the list.
  */
 const ENCLOSED = /^(?:\[(?![\da-f]*:[\da-f]*:)[^]*\]|\{[^]*\}|"[^]*"|'[^]*')$/i;
 

@@ -1,6 +1,6 @@
 /**
- * Compose and CI systems pass a variable without a value as an empty string. Unless the schema takes it as a string or a
- * list, it counts as not set, so that an earlier source or the schema's default applies.
+ * Compose and CI systems pass a variable without a value as an empty string. Unless the schema takes it as a string or
+ * a list, it counts as not set, so that an earlier source or the schema's default applies.
  */
 import type { StandardSchema } from '../core/standard-schema.ts';
 import { pathOf, stringsIn, tryValidate, type CoercedResult } from './coercion.ts';

@@ -14,7 +14,7 @@ const MAX_EXPANDED_SIZE = 10_000_000;
 /** The maximum length of a chain of references. */
 const MAX_CHAIN_LENGTH = 100;
 
-/** Matches text that is ambiguous after a setting's `:-` or `:+`: it may be a signed number, or an offset such as `-05:00`. */
+/** Matches text that is ambiguous after a setting's `:-` or `:+`: a signed number, or an offset such as `-05:00`. */
 const AMBIGUOUS_NUMBER = /^(?!0$)\d+(?:[.:]\d+)?$/;
 const SIGN_HINT = 'write ${name:5} for a default of five, or ${name:--5} for minus five';
 

@@ -108,7 +108,7 @@ export class SchemaNames {
     return this.#children.get(this.#spellingOf(name))?.isUnknown(rest) ?? this.#declaredNames.size > 0;
   }
 
-  /** The paths of names that the schema does not declare, in groups where it declares others. It may still read them. */
+  /** The paths of undeclared names, in groups where the schema declares others. The schema may still read them. */
   findUndeclared(value: unknown, path: Path = []): Path[] {
     if (!Array.isArray(value) && !isGroup(value)) return [];
     return Object.entries(value).flatMap(([name, part]) =>

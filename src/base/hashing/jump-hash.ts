@@ -18,9 +18,9 @@ export interface JumpHashOptions {
  * Jump consistent hashing (Lamping & Veach 2014) over nodes sorted by name. Use it for numbered shards that are only
  * added and removed at the end. Pad the numbers, as in `shard-0002`.
  *
- * A node that does not sort last would move most keys, so `add` refuses it once the hash has initial nodes or has placed
- * a key. Names whose text order differs from their numeric order, such as `shard-10` and `shard-2`, are always refused.
- * `MementoHash` places keys in the same way, takes any names, and lets you add and remove any node.
+ * A node that does not sort last would move most keys, so `add` refuses it once the hash has initial nodes or has
+ * placed a key. Names whose text order differs from their numeric order, such as `shard-10` and `shard-2`, are always
+ * refused. `MementoHash` places keys in the same way, takes any names, and lets you add and remove any node.
  *
  * Removing any node but the last moves most keys, and adding it again moves them back. All weights must be 1. The most
  * loaded node has 1 % more keys than the average with ten nodes, and 3 % more with a hundred.

@@ -156,7 +156,7 @@ export class HashRing extends Ring {
       throw new InvalidOptionError(
         'the largest weight',
         heaviest,
-        'near 1, or keys spread unevenly; scale all weights',
+        'near 1, or keys spread unevenly; scale all weights up, which moves keys unless you lower pointsPerNode as much',
       );
   }
 
@@ -170,7 +170,7 @@ export class HashRing extends Ring {
     const pointsPerNode = this.#pointsPerNode;
     const [exact, rounded] = [weight * pointsPerNode, this.capacityCost(weight)];
     if (Math.abs(rounded - exact) > MAX_ROUNDING * exact) {
-      const allowed = `near a multiple of 1/${pointsPerNode}, one virtual node; raise it, or raise pointsPerNode`;
+      const allowed = `near a multiple of 1/${pointsPerNode}, one virtual node; round it, or use RendezvousHash for a new placement`;
       throw new InvalidOptionError(`weight of ${node}`, weight, allowed);
     }
     const count = this.weightsByNode.size + (this.weightsByNode.has(node) ? 0 : 1);

@@ -172,3 +172,9 @@ it('`BoundedLoads` stays unchanged when its placement refuses a weight', () => {
   expect(() => loads.add('light', 0.001)).toThrow('weight of light is 0.001');
   expect([...loads.loads.keys()]).toEqual(['a']);
 });
+
+it('`BoundedLoads` overloads the preferred node if a custom placement never picks the others', () => {
+  const placement = (): HashRing => new HashRing({ a: 1, unused: 0 });
+  const loads = new BoundedLoads(['a', 'unused'], { epsilon: 0, placement });
+  for (let i = 0; i < 10; i++) expect(loads.acquire('key')?.node).toBe('a');
+});

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { HashRing, JumpHash, Maglev, MementoHash, type ConsistentHash } from 'quorate/hashing';
+import { HashRing, JumpHash, Maglev, type ConsistentHash } from 'quorate/hashing';
 import { ketamaRing } from 'quorate/hashing/node';
 
 const shards = (count: number): string[] => Array.from({ length: count }, (_, shard) => `shard-${shard}`);

@@ -69,7 +69,7 @@ const FORMATS: Readonly<Record<string, ConfigFormat>> = {
  *
  * In a `.env` file, variables may refer to each other in any order. If a name is defined twice, a reference takes the
  * nearest definition above it, as in a shell. `PATH=${PATH}:/bin` extends the variable of an earlier line or source.
- * Values in single quotes are literal. A `#` directly after an unquoted value is rejected, since it would cut the value.
+ * Values in single quotes are literal. A `#` directly after an unquoted value is rejected, since it would cut it.
  *
  * @throws InvalidOptionError
  */
