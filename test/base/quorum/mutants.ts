@@ -124,7 +124,7 @@ export const quorumMutants: readonly Mutant[] = [
   {
     name: 'HTTP status 500 proves that nothing was written',
     suite: 'test/conventions/mistakes.test.ts',
-    file: 'base/core/check-response.ts',
+    file: 'base/core/response.ts',
     find: 'status < 500',
     replace: 'status <= 500',
   },

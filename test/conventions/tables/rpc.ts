@@ -42,7 +42,7 @@ const { root } = protobuf.parse('service S {}');
 
 export default {
   'quorate/rpc': {
-    plain: `answerMetadata authentication implement jsonCodec sendHeaders setCookie type`,
+    plain: `DURATIONS_MS answerMetadata authentication implement jsonCodec sendHeaders setCookie type`,
     rows: {
       defineService: { make: (more) => rpc.defineService('service', {}, more) },
       callMetrics: { make: (more) => rpc.callMetrics(more) },
