@@ -37,6 +37,6 @@ export { Random, type RandomOptions } from '../traffic/balancer/random.ts';
 export { RoundRobin, type RoundRobinOptions } from '../traffic/balancer/round-robin.ts';
 export { SmoothWeightedRoundRobin } from '../traffic/balancer/smooth-weighted-round-robin.ts';
 export { StaticRoundRobin, type StaticRoundRobinOptions } from '../traffic/balancer/static-round-robin.ts';
-export { WeightedRandom, type WeightedRandomOptions } from '../traffic/balancer/weighted-random.ts';
+export { WeightedRandom, type WeightedRandomOptions } from '../traffic/balancer/random.ts';
 export { replaceNodes } from '../traffic/balancer/replace-nodes.ts';
 export { ReportedWeights, type LoadReport, type ReportedWeightsOptions } from '../traffic/balancer/reported-weights.ts';

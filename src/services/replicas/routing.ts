@@ -5,6 +5,7 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { fullReasonOf } from '../../io/sql/errors.ts';
 import type { Balancer, Lease } from '../../traffic/balancer/balancer.ts';
+import { pickExcept } from '../../traffic/balancer/layers/pick-except.ts';
 import { areForeign, describeMark, endOf, hasReached, includes, mayInclude, type Sample } from './observation.ts';
 import { isSlow, type KnownServer } from './primary.ts';
 import type { SessionHistory } from './session-entries.ts';
@@ -143,12 +144,12 @@ export class Routing {
     const eligible = this.#topology.followers.filter((follower) => this.#canServe(follower, request, maxAgeMs));
     if (eligible.length === 0) return undefined;
     const find = (name: string): Follower | undefined => eligible.find(({ server }) => server.name === name);
-    for (const name of this.#topology.servers.keys()) balancer.setAvailable(name, find(name) !== undefined);
+    const ineligible = balancer.nodes.filter((name) => find(name) === undefined);
     try {
-      const { node, done } = balancer.pick();
+      const { node, done } = pickExcept(balancer, ineligible);
       return { node, kind: 'replica', sample: find(node)!.reachedSample, done };
     } catch (error) {
-      if (isQuorateError(error, 'no-node')) return undefined; // all eligible replicas have weight 0
+      if (isQuorateError(error, 'no-node')) return undefined; // all eligible replicas are drained
       throw error;
     }
   }

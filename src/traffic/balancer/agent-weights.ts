@@ -4,13 +4,14 @@
  */
 import { evictOldest } from '../../base/collections/evict.ts';
 import { MalformedError } from '../../base/core/errors.ts';
+import { checkBoolean } from '../../base/core/options.ts';
 import type { Balancer, NodeState } from './balancer.ts';
-import { checkAvailable, checkBalancer, checkNode } from './checks.ts';
-import { DOWN, MAINTENANCE, setReasons, useDerivedWeights, type Reasons } from './reasons.ts';
+import { checkBalancer, checkNode } from './checks.ts';
+import { DOWN, MAINTENANCE, setReasons, type Reasons } from './reasons.ts';
 
 /** A parsed agent report. Fields that the agent did not mention are absent. */
 export interface AgentReport {
-  /** The requested fraction of the configured weight: 0.75 for `75%` or `weight:75%`. It can be above 1. */
+  /** The requested fraction of the configured weight: 0.75 for `75%` or `weight:75%`. It is at most 256. */
   readonly weight?: number;
   /** The requested absolute weight, from 0 to 256: 50 for `weight:50`. It overrides the configured weight. */
   readonly absoluteWeight?: number;
@@ -28,6 +29,8 @@ export interface AgentReport {
 const MAX_LENGTH = 1024;
 /** The maximum weight in HAProxy. */
 const MAX_ABSOLUTE_WEIGHT = 256;
+/** The largest percentage: weight 1 then reaches HAProxy's maximum. */
+const MAX_PERCENT = 25_600;
 
 /**
  * Reads a report of HAProxy's agent-check: one line of words such as `75%`, `weight:50`, `up`, `ready`, `drain`,
@@ -59,7 +62,7 @@ interface ReportFields extends Pick<AgentReport, 'maxInFlight' | 'up'> {
 function parseWord(word: string): ReportFields {
   const [, name = '', value = ''] = /^(weight:|maxconn:|)(.*)$/s.exec(word)!;
   if (name === 'maxconn:') return { maxInFlight: parseNumber(value, word) };
-  if (value.endsWith('%')) return { weight: { weight: parseNumber(value.slice(0, -1), word) / 100 } };
+  if (value.endsWith('%')) return { weight: { weight: parseNumber(value.slice(0, -1), word, MAX_PERCENT) / 100 } };
   if (name === 'weight:') return { weight: { absoluteWeight: parseNumber(value, word, MAX_ABSOLUTE_WEIGHT) } };
   if (word === 'ready') return { state: { admitted: true } };
   if (word === 'drain') return { state: { admitted: false, keepsSessions: true } };
@@ -100,15 +103,13 @@ const DEFAULT_SETTINGS: AgentSettings = {
   up: true,
 };
 
-/** The largest factor that an agent may request: weight 1 then reaches HAProxy's maximum. */
-const MAX_WEIGHT_FACTOR = 256;
 /** The maximum number of removed servers whose agent settings are remembered, in case they are added again. */
 const MAX_REMOVED = 10_000;
 
 /**
  * Lets an agent on each server set its weight or drain it, like HAProxy's agent-check. `75%` is relative to the
  * configured weight. After `drain`, a server keeps its sessions and gets no new ones. After `maint` or `down`, it gets
- * no requests until `ready` or `up`. The panic mode of `PriorityLevels` overrides `down`, but not `maint`.
+ * no requests until `ready` or `up`. The panic mode of `PriorityLevels` overrides `down`, but not `maint` or `setAvailable`.
  *
  * Add servers to this object, not to the balancer, or the agents' settings are overwritten: use
  * `followEndpoints(agents, source)`, `replaceNodes` or `setAvailable`. Poll the agents yourself every few seconds.
@@ -121,7 +122,11 @@ export class AgentWeights {
   /** @throws InvalidOptionError */
   constructor(balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>) {
     this.#balancer = checkBalancer('balancer', balancer);
-    useDerivedWeights(balancer);
+  }
+
+  /** The balancer that this object feeds, for `walkLayers`. @internal */
+  get inside(): readonly object[] {
+    return [this.#balancer];
   }
 
   /** All servers, in the order in which they were added. O(servers). */
@@ -160,12 +165,13 @@ export class AgentWeights {
   }
 
   /**
-   * Marks a server as available or down. An available server gets requests only if its agent also allows them. Ignored
+   * Takes a server out of service, or puts it back. An available server gets requests only if its agent also allows them. Ignored
    * for unknown servers.
    */
   setAvailable(node: string, available: boolean): void {
     const server = this.#servers.get(node);
-    if (server !== undefined) this.#applySettings(node, server, { ...server, available: checkAvailable(available) });
+    if (server !== undefined)
+      this.#applySettings(node, server, { ...server, available: checkBoolean('available', available) });
   }
 
   /**
@@ -206,17 +212,12 @@ export class AgentWeights {
 }
 
 function withEffectiveWeight(server: Omit<ServerWithAgent, 'appliedWeight'>): ServerWithAgent {
-  const {
-    weight,
-    weightFactor = 1,
-    absoluteWeight = weight * Math.min(weightFactor, MAX_WEIGHT_FACTOR),
-    admitted,
-    keepsSessions,
-  } = server;
+  const { weight, weightFactor = 1, absoluteWeight = weight * weightFactor, admitted, keepsSessions } = server;
   const drains = weight === 0 || (!admitted && keepsSessions);
   return { ...server, appliedWeight: drains ? 0 : absoluteWeight };
 }
 
 function reasonsOf({ available, admitted, keepsSessions, up }: ServerWithAgent): Reasons {
-  return admitted || keepsSessions ? (available && up ? 0 : DOWN) : MAINTENANCE;
+  if (!available || !(admitted || keepsSessions)) return MAINTENANCE;
+  return up ? 0 : DOWN;
 }

@@ -1,4 +1,4 @@
-import { checkList, checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkList, checkNumber, checkOptions } from '../../base/core/options.ts';
 import { hashKey32 } from '../../base/hashing/key.ts';
 
 /** Options of {@link deterministicAperture}. */
@@ -13,18 +13,13 @@ export interface ApertureOptions {
    * @defaultValue 12, as in Finagle
    */
   readonly minNodes?: number;
-  /**
-   * Whether servers are ordered by a hash of their names, so that each client's subset spans all zones. All clients
-   * must use the same value.
-   *
-   * @defaultValue false: servers are ordered by name, so a subset often lies in one subnet or zone
-   */
-  readonly shuffle?: boolean;
 }
 
 /**
  * Selects one client's subset of a large fleet, so that all clients together load the servers equally (Finagle's
  * deterministic aperture). This reduces the connections from clients × servers to about clients × `minNodes`.
+ *
+ * Servers are ordered by a hash of their names, so that each subset spans zones.
  *
  * It works with any weighted balancer, and assumes that all clients make equally many requests. When a server or client
  * joins or leaves, some connections change. O(servers log servers).
@@ -37,13 +32,13 @@ export function deterministicAperture(
   nodes: Iterable<string>,
   options: ApertureOptions,
 ): [node: string, weight: number][] {
-  checkOptionKeysLite('deterministicAperture', options, 'client clients minNodes shuffle');
   const { client, clients, minNodes = 12 } = checkOptions('options', options, 'an object with client and clients');
   checkNumber('clients', clients, { min: 1 });
   checkNumber('client', client, { min: 0, max: clients - 1 });
   checkNumber('minNodes', minNodes, { min: 1 });
   const all = [...new Set(checkList('nodes', nodes, 'names'))].sort();
-  if (options.shuffle) all.sort((a, b) => hashKey32(a) - hashKey32(b));
+  // In the order of names, a subset would often lie in one subnet or zone.
+  all.sort((a, b) => hashKey32(a) - hashKey32(b));
   const count = all.length;
   const weights = new Map<string, number>();
   // Clients and servers are spaced evenly on a ring, and a client uses the servers that its arc overlaps. Positions are

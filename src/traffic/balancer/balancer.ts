@@ -1,5 +1,6 @@
 import { QuorateError } from '../../base/core/errors.ts';
-import { isPromise } from '../../base/core/callback-results.ts';
+import { isServerFailure } from '../../base/core/http-status.ts';
+import { isErrorResponse } from '../../base/core/response.ts';
 import type { WaitOptions } from '../resilience/policy.ts';
 
 export type { Nodes, NodesLike } from '../../base/core/weighted-nodes.ts';
@@ -17,17 +18,16 @@ export interface Balancer<Context = void> {
   /** All servers, available or not, in the order in which they were added. O(servers). */
   readonly nodes: readonly string[];
   /**
-   * How the strategy uses weights. It is set only if layers must not adjust the weights often. `ignored`: weights have
-   * no effect. `whole`: weights must be whole numbers. `placed`: the strategy hashes a key of each request, and
-   * weights decide which keys a server gets.
+   * How the strategy uses weights. It is set only if layers must not adjust the weights often. `whole`: weights must be
+   * whole numbers. `placed`: the strategy hashes a key of each request, and weights decide which keys a server gets.
    *
    * @defaultValue undefined: weights may be any numbers and change at any time
    */
-  readonly weighting?: 'ignored' | 'whole' | 'placed';
+  readonly weighting?: 'whole' | 'placed';
   /**
    * Adds a server, or changes its weight, with effect from the next pick. A new server starts as available.
    *
-   * @param weight - the server's share of requests relative to other servers, 0 or more. With 0 it gets no new
+   * @param weight - the server's share of requests relative to other servers, from 0 to 1e150. With 0 it gets no new
    * requests. Default: 1
    * @throws InvalidOptionError
    */
@@ -37,7 +37,10 @@ export interface Balancer<Context = void> {
    * added back before they do.
    */
   remove(node: string): boolean;
-  /** Marks a server as available or down. It keeps its weight. Unknown servers are ignored. */
+  /**
+   * Takes a server out of service, or puts it back. It keeps its weight, and gets no requests while it is out, not even
+   * in panic mode. Unknown servers are ignored. To report a server's health, use `HealthGate`.
+   */
   setAvailable(node: string, available: boolean): void;
   /**
    * Chooses a server for a request. Reading the state of the balancer does not affect later picks; calls of `pick` and
@@ -73,7 +76,8 @@ export interface Lease {
   readonly node: string;
   /**
    * Tells the balancer that the request has ended. Call it after success, failure or cancellation. Further calls do
-   * nothing. An error in place of the result counts as `failed`, and an `AbortError` as `aborted`.
+   * nothing. An error in place of the result counts as `failed`, and an `AbortError` as `aborted`. A `Response` counts
+   * as `failed` if its status is 500 or higher, except 501.
    */
   readonly done: (result?: RequestResult) => void;
 }
@@ -119,43 +123,29 @@ export class NoNodeError extends QuorateError {
 }
 
 /**
- * Normalizes the argument of `done`. It never throws, since `done` is called in `finally` blocks and listeners. An
- * ambiguous value does not count as a failure: `false` may mean either "not ok" or "not failed".
+ * Reads the argument of `done`, which is an error or a response after `promise.then(done, done)`. It never throws,
+ * since `done` is called in `finally` blocks and listeners.
  */
-export function readResult(value: unknown): RequestResult | undefined {
-  if (value === undefined || value === null) return undefined;
-  const { failed, aborted = false } = value as RequestResult;
-  return typeof failed === 'boolean' && typeof aborted === 'boolean' ? value : inferResult(value);
+export function readResult(value: RequestResult | undefined): RequestResult | undefined {
+  if (value === undefined || (typeof value?.failed === 'boolean' && !(value instanceof Error))) return value;
+  if (isError(value)) return value.name === 'AbortError' ? { aborted: true } : { failed: true };
+  return isErrorResponse(value) ? { failed: isServerFailure(value.status) } : value;
 }
 
-/**
- * Infers how a request ended from a value that is not a well-formed `RequestResult`. Compatibility: programs also pass
- * errors and response bodies to `done`, as in `promise.then(done, done)`.
- */
-function inferResult(value: NonNullable<unknown>): RequestResult | undefined {
-  if (typeof value === 'object') {
-    const { failed, aborted, name } = value as Readonly<Record<string, unknown>>;
-    // A response body may have its own `failed` field, which lists or counts items.
-    const isBody = Array.isArray(failed) || (typeof failed === 'number' && Object.keys(value).length > 1 && !aborted);
-    if (('failed' in value || 'aborted' in value) && !isBody && !isPromise(failed))
-      return { failed: Boolean(failed), aborted: Boolean(aborted) };
-    // Also check by shape, since errors from other realms fail `instanceof`.
-    const isError = value instanceof Error || ('stack' in value && 'message' in value);
-    if (isError) return name === 'AbortError' ? { aborted: true } : { failed: true };
-  }
-  return undefined;
+/** Whether a value is an error, even one from another realm, such as a test's sandbox. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 }
 
-/**
- * Wraps a lease. The first call of `done` is forwarded to the lease, and then to `onDone` with the normalized result.
- */
+/** Wraps a lease. The result of the first call of `done` goes to the lease, and then to `onDone`. */
 export function observeLease(lease: Lease, onDone: (result: RequestResult | undefined) => void): Lease {
   let open = true;
-  const done = (result?: RequestResult): void => {
+  const done = (reported?: RequestResult): void => {
     if (!open) return;
     open = false;
+    const result = readResult(reported);
     lease.done(result);
-    onDone(readResult(result));
+    onDone(result);
   };
   return { node: lease.node, done };
 }

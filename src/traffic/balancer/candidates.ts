@@ -23,13 +23,14 @@ export function candidatesOf<M extends Member>(strategy: TakesView & { size: num
 }
 
 /**
- * Picks one of the candidates by smooth weighted round robin. Weighted strategies use it for retries, and when the
+ * Picks one of the candidates by smooth weighted round robin. Strategies with a schedule use it for retries, and when the
  * scheduled server is full. It keeps separate state (`credit`), so these picks do not disturb the main schedule.
  */
 export function pickByCredit<M extends Member>(candidates: readonly M[]): M {
-  const total = candidates.reduce((sum, { weight }) => sum + weight, 0);
-  for (const member of candidates) member.credit += member.weight / total;
-  const best = candidates.reduce((a, b) => (b.credit > a.credit ? b : a));
+  let total = 0;
+  for (const { weight } of candidates) total += weight;
+  let best = candidates[0]!;
+  for (const member of candidates) if ((member.credit += member.weight / total) > best.credit) best = member;
   best.credit--;
   return best;
 }
@@ -49,4 +50,15 @@ export function searchSums(sums: Float64Array, point: number): number {
     else low = middle + 1;
   }
   return low;
+}
+
+/**
+ * Whether a server that was drawn by weight should leave its request to another server, because it has more than its
+ * share of the open requests. Between unequal weights, the margin is one request of the lighter server. Without that
+ * margin, a canary would lose requests whenever it has one open, and get extra ones whenever it is idle.
+ */
+export function isBusier(drawn: Member, other: Member): boolean {
+  if (drawn.weight === other.weight) return drawn.inFlight > other.inFlight;
+  const margin = 1 / Math.min(drawn.weight, other.weight);
+  return drawn.inFlight / drawn.weight >= (other.inFlight + 1) / other.weight + margin;
 }

@@ -1,20 +1,19 @@
 /** Validation of the arguments and options that all balancers share. */
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkList } from '../../base/core/options.ts';
-import { isPromise } from '../../base/core/callback-results.ts';
 import { isWeights } from '../../base/core/weighted-nodes.ts';
 import type { Balancer, NodesLike } from './balancer.ts';
 
 export { checkFunction } from '../../base/core/options.ts';
 
-/** Weights are capped here, so that their sums and products stay finite. */
+/** The largest weight. Sums and products of weights stay finite below it. */
 export const MAX_WEIGHT = 1e150;
 
 /** Validates a server's name and weight. @throws InvalidOptionError */
 export function checkNode(node: string, weight: number): void {
   if (typeof node !== 'string' || node === '') throw new InvalidOptionError('node', node, 'a name');
-  if (!(typeof weight === 'number' && weight >= 0 && weight < Infinity))
-    throw new InvalidOptionError(`weight of ${node}`, weight, 'a number from 0');
+  if (!(typeof weight === 'number' && weight >= 0 && weight <= MAX_WEIGHT))
+    throw new InvalidOptionError(`weight of ${node}`, weight, 'a number from 0 to 1e150');
 }
 
 /**
@@ -33,12 +32,6 @@ export function checkNodes(nodes: NodesLike): (readonly [node: string, weight: n
     if (typeof name === 'string') return [name, weight];
     throw new InvalidOptionError(`nodes[${i}]`, node, 'a name, or a pair such as [name, weight]');
   });
-}
-
-/** Reads the argument of `setAvailable`. @throws InvalidOptionError for a promise, which would always be truthy */
-export function checkAvailable(available: unknown): boolean {
-  if (isPromise(available)) throw new InvalidOptionError('available', available, 'true or false');
-  return Boolean(available);
 }
 
 /**

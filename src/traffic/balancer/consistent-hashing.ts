@@ -1,15 +1,16 @@
 import { InvalidOptionError, OverloadedError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptions } from '../../base/core/options.ts';
 import type { ConsistentHash, WeightedNode } from '../../base/hashing/consistent-hash.ts';
 import type { Key, KeyLike } from '../../base/hashing/key.ts';
 import { HashRing } from '../../base/hashing/ring.ts';
 import { canPick } from './candidates.ts';
 import { NoNodeError, observeLease, type Balancer, type Lease, type NodesLike } from './balancer.ts';
 import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.ts';
+import { serverFullError } from './layers/wait-keys.ts';
 import { UncountedMembers, type UncountedMember } from './members.ts';
 import { withBuiltInView } from './pick-view.ts';
-import { FULL, setReasons } from './reasons.ts';
-import { WeightedRoundRobin } from './round-robin.ts';
+import { FULL, setReasons, type ServerState } from './reasons.ts';
+import { RoundRobin } from './round-robin.ts';
 
 /** Options of {@link ConsistentHashing}. */
 export interface ConsistentHashingOptions<Context> {
@@ -27,7 +28,8 @@ export interface ConsistentHashingOptions<Context> {
    */
   readonly hash?: (nodes: readonly WeightedNode[]) => ConsistentHash;
   /**
-   * The maximum number of concurrent requests per server. A full server is skipped.
+   * The maximum number of concurrent requests per server. A key skips a server at this limit. To make the key wait
+   * for its server instead, use `ConnectionLimits`.
    *
    * @defaultValue none
    */
@@ -42,7 +44,7 @@ export interface ConsistentHashingOptions<Context> {
   /**
    * Picks the server for requests without a key. Pass an empty balancer; the servers are added to it for you.
    *
-   * @defaultValue a weighted round robin, as in nginx and HAProxy
+   * @defaultValue `RoundRobin`, as in nginx and HAProxy
    */
   readonly fallback?: Balancer<Context>;
 }
@@ -51,8 +53,8 @@ export interface ConsistentHashingOptions<Context> {
  * Picks the same server for the same key, using any consistent hash from `quorate/hashing`. Use it for caches and
  * sessions.
  *
- * While a key's server is down, full or has weight 0, the key goes to its next preferred server. Other keys do not
- * move. If all available servers are full, `pick` throws an `OverloadedError`.
+ * While a key's server is down or has weight 0, the key goes to its next preferred server. Other keys do not move.
+ * Under `ConnectionLimits`, a key waits for its full server, unless `epsilon` or `maxInFlight` lets keys overflow.
  *
  * By default it does not even out load: a popular key stays on one server, up to `maxInFlight`. To cap each server's share, set
  * `epsilon`.
@@ -75,6 +77,8 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   readonly #hash: ConsistentHash;
   readonly #maxInFlight: number;
   readonly #epsilon: number | undefined;
+  /** Whether keys may leave a busy server. Only then are requests counted. */
+  readonly #overflows: boolean;
   /** The result of `#boundOf` for the pick in progress. */
   #bound = Infinity;
   readonly #fallback: Balancer<Context>;
@@ -86,14 +90,14 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike, options: ConsistentHashingOptions<Context>) {
     super();
-    checkOptionKeysLite('ConsistentHashing', options, 'key hash maxInFlight epsilon fallback');
     checkOptions('options', options, 'an object with a key');
     const { key, hash = (list) => new HashRing(list), maxInFlight, epsilon } = options;
-    const { fallback = new WeightedRoundRobin() } = options;
+    const { fallback = new RoundRobin() } = options;
     this.#key = checkFunction('key', key, 'a function that returns the key of a request');
     this.#maxInFlight = maxInFlight === undefined ? Infinity : checkNumber('maxInFlight', maxInFlight, { min: 1 });
     this.#epsilon =
       epsilon === undefined ? epsilon : checkNumber('epsilon', epsilon, { min: 0, max: 1000, integer: false });
+    this.#overflows = maxInFlight !== undefined || epsilon !== undefined;
     this.#fallback = checkEmpty('fallback', fallback, 'an empty balancer; servers are added to it for you');
     const list = checkNodes(nodes);
     this.#drainingWeight = medianWeight(list.map(([, weight]) => weight));
@@ -140,7 +144,8 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /**
    * Picks the key's most preferred server that can take a request. Without a key, the `fallback` picks.
    *
-   * @throws NoNodeError if no server is available; OverloadedError if all available servers have `maxInFlight` requests
+   * @throws NoNodeError if no server is available; OverloadedError if the key must wait for a full server, or all
+   * available servers have `maxInFlight` requests
    */
   pick(context: Context): Lease {
     const key = this.affinityKeyOf(context);
@@ -167,6 +172,12 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     const lease = super.pickNode(node);
     const member = this.memberOf(node)!;
     return lease && this.#isFree(member) ? this.#trackLease(member) : undefined;
+  }
+
+  /** A server's state, which is full at `maxInFlight`. @internal */
+  innerStateOf(node: string): ServerState | undefined {
+    const member = this.memberOf(node);
+    return member && { weight: member.weight, reasons: member.reasons | (this.#isFree(member) ? 0 : FULL) };
   }
 
   /** The request's key, which is empty if it has none. A grouping layer chooses the group by it too. @internal */
@@ -211,12 +222,17 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     }
   }
 
-  /** The server, if it is usable, not draining, and within its bounded load. */
+  /**
+   * The server, if it is usable, not draining, and within its bounded load. A retry does not wait for a full server.
+   *
+   * @throws OverloadedError if the key must wait for the server
+   */
   #acceptingMember(node = ''): UncountedMember | undefined {
     const member = this.memberOf(node);
-    return member?.weight && this.#isUsable(member) && member.inFlight < this.#bound * member.weight
-      ? member
-      : undefined;
+    if (!member?.weight) return undefined;
+    if (member.reasons === FULL && !this.#overflows && !this.pickView?.excluded.size)
+      throw serverFullError('key', node);
+    return this.#isUsable(member) && member.inFlight < this.#bound * member.weight ? member : undefined;
   }
 
   /** The bound on a server's load for each unit of its weight. Only usable servers share the load, so one is below. */
@@ -244,7 +260,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
    * do.
    */
   #trackLease(member: UncountedMember, lease = member.lease()): Lease {
-    if (this.#maxInFlight === Infinity && this.#epsilon === undefined) return lease;
+    if (!this.#overflows) return lease;
     if (++member.inFlight === this.#maxInFlight) this.#syncFallback(member);
     return observeLease(lease, () => {
       member.ended();
@@ -255,7 +271,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /** Tells the fallback balancer whether a server is down or full. `reasons` is a bit mask of such conditions. */
   #syncFallback(member: UncountedMember): void {
     if (this.memberOf(member.node) !== member) return; // the server was removed
-    setReasons(this.#fallback, member.node, member.reasons | (this.#isFree(member) ? 0 : FULL));
+    setReasons(this.#fallback, member.node, this.innerStateOf(member.node)!.reasons);
   }
 }
 

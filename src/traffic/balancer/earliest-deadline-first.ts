@@ -1,4 +1,4 @@
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkOptions } from '../../base/core/options.ts';
 import { candidatesOf, pickByCredit } from './candidates.ts';
 import type { Lease, NodesLike } from './balancer.ts';
 import { checkFunction, drawRandom } from './checks.ts';
@@ -57,7 +57,6 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: EarliestDeadlineFirstOptions = {}) {
     super();
-    checkOptionKeysLite('EarliestDeadlineFirst', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);
     this.#startFraction = drawRandom(checkFunction('random', random));
     this.addAll(nodes);

@@ -33,6 +33,10 @@ const RESCALE_AFTER_DECAYS = 300;
  */
 const PEAK_RETENTION = 0.95;
 
+/** A server is far slower than another if it takes this many times as long, plus the margin. */
+const FAR_SLOWER_FACTOR = 3;
+const FAR_SLOWER_MARGIN_MS = 1;
+
 /** Options of the strategies that pick by latency. */
 export interface LatencyOptions {
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
@@ -71,6 +75,10 @@ export class LatencyMember extends CountedMember {
   penalizedAt = -Infinity;
   /** The peak of the latest latencies and penalties. Unlike the estimate, it decays with each success, not with time. */
   peak = 0;
+  /** The lowest latency of the last one, two and three requests. A few slow responses cannot raise the third. */
+  minOf1 = 0;
+  minOf2 = 0;
+  minOf3 = 0;
   readonly #recorder: LatencyRecorder;
 
   constructor(node: string, order: number, recorder: LatencyRecorder) {
@@ -133,21 +141,17 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
    */
   protected abstract learn(member: M, latency: number, retention: number): void;
 
-  pick(): Lease {
-    return this.choose(this.active()).lease();
+  /** Whether `second` has a lower cost than `first`, adjusted for requests in flight. @internal */
+  protected better(second: M, first: M): boolean {
+    return second.cost * (second.inFlight + 1) < first.cost * (first.inFlight + 1);
   }
 
-  /** Whether `second` has a lower cost than `first`, adjusted for requests in flight and weight. @internal */
-  protected better(second: M, first: M): boolean {
-    const secondLoad = second.cost * (second.inFlight + 1);
-    const firstLoad = first.cost * (first.inFlight + 1);
-    const ratio = first.weight / second.weight;
-    // If two servers are idle and equally fast, the server with the lower weight always loses. When a layer such as
-    // slow start sets the weights, that server must still get requests. So ignore the weights with a probability equal
-    // to their ratio.
-    if (this.hasDerivedWeights && ratio !== 1 && this.draw() < Math.min(ratio, 1 / ratio))
-      return secondLoad < firstLoad;
-    return secondLoad * first.weight < firstLoad * second.weight;
+  /** Between unequal weights, costs count only if one server is far slower, or noise would decide the shares. @internal */
+  protected override farBetter(second: M, first: M): boolean {
+    if (!isFarSlower(first, second) && !isFarSlower(second, first)) return super.farBetter(second, first);
+    const minWeight = Math.min(first.weight, second.weight);
+    const costOf = ({ cost, inFlight, weight }: M): number => cost * ((inFlight * minWeight) / weight + 1);
+    return costOf(second) < costOf(first);
   }
 
   /** Updates the server's estimate and cost with the latency of a finished request. @internal */
@@ -166,6 +170,9 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
     } else if (result?.failed)
       latency = Math.max(latency, this.failurePenaltyMs(member, startedAt, now), member.latency);
     if (!result?.failed) member.peak = Math.max(latency, member.peak * PEAK_RETENTION);
+    member.minOf3 = Math.min(latency, member.minOf2);
+    member.minOf2 = Math.min(latency, member.minOf1);
+    member.minOf1 = latency;
     this.learn(member, latency, Math.min(1, member.growth / growth));
     member.growth = growth;
     member.cost = member.latency * growth;
@@ -189,4 +196,10 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
     }
     return 1;
   }
+}
+
+/** Whether a server's last three requests were far slower than another's estimate. That evidence decays while it is unused. */
+function isFarSlower(member: LatencyMember, other: LatencyMember): boolean {
+  const latency = member.minOf3 * Math.min(1, member.growth / other.growth);
+  return other.latency > 0 && latency > FAR_SLOWER_FACTOR * other.latency + FAR_SLOWER_MARGIN_MS;
 }

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeysLite } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import type { NodesLike } from './balancer.ts';
 import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-choices.ts';
 
@@ -19,8 +19,8 @@ class QuantileMember extends LatencyMember implements QuantileEstimate {
 }
 
 /**
- * Draws two servers at random and picks the one with the lower cost: latency quantile × (requests in flight + 1) /
- * weight. A slow server is tried again once its cost has decayed (`decayMs`).
+ * Draws two servers at random and picks the one with the lower cost: latency quantile × (requests in flight +
+ * 1). A slow server is tried again once its cost has decayed (`decayMs`).
  *
  * Use it when servers differ in tail latency, for example because one pauses now and then, which an average hides. To
  * avoid a server after a single slow answer, use `PeakEwma`. It needs more than a few requests a minute.
@@ -29,7 +29,11 @@ class QuantileMember extends LatencyMember implements QuantileEstimate {
  * follows a tenfold rise within 60 requests, and a tenfold fall within 1000 (Robbins & Monro 1951; Ma, Muthukrishnan &
  * Sandler 2013).
  *
- * A new server is tried first, with a single request. O(1); reads the clock at the start and end of each request.
+ * Servers are drawn by weight. A server loses requests to one of another weight only if it is much busier, or more
+ * than three times as slow.
+ *
+ * A new server is tried with a single request. O(1), or O(log servers) while weights differ; reads the clock at the
+ * start and end of each request.
  */
 export class LatencyQuantile extends LatencyChoices<QuantileMember> {
   readonly #quantile: number;
@@ -37,7 +41,6 @@ export class LatencyQuantile extends LatencyChoices<QuantileMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: LatencyQuantileOptions = {}) {
     super(options);
-    checkOptionKeysLite('LatencyQuantile', options, 'quantile random now decayMs failureLatencyMs');
     const { quantile = 0.95 } = options;
     this.#quantile = checkNumber('quantile', quantile, { min: 0.01, max: 0.9999, integer: false });
     this.addAll(nodes);

@@ -1,6 +1,6 @@
 import { candidatesOf, canPick } from './candidates.ts';
 import type { Lease, NodesLike } from './balancer.ts';
-import { loadOf, Members, IndexedMember } from './members.ts';
+import { Members, IndexedMember } from './members.ts';
 
 /**
  * A server with the time of its last load change. Among equally loaded servers, the one unchanged for longest is
@@ -12,11 +12,11 @@ class TimestampedMember extends IndexedMember {
 }
 
 /**
- * Picks the server with the fewest requests in flight relative to its weight, like `leastconn` in HAProxy. Idle servers
- * come first, whatever their weight. Ties go to the server that has waited longest.
+ * Picks the server with the fewest requests in flight relative to its weight, like `leastconn` in HAProxy. As there, idle
+ * servers come first, whatever their weight. Ties go to the server that has waited longest.
  *
- * Use it when one balancer sees all requests, and requests are long or vary in duration. With many clients, use
- * `LeastOutstanding`. If idle servers should get shares by weight, use `NginxLeastConnections`.
+ * Use it when one balancer sees all requests, and requests are long or vary in duration. With many clients, or for
+ * a canary, use `LeastOutstanding`, whose shares follow the weights at any load.
  *
  * A new server gets all requests until it has as many as the others; add `SlowStart` to prevent that. A server that
  * fails quickly also attracts requests; add `OutlierEjection` to take it out.
@@ -93,6 +93,11 @@ export class LeastConnections extends Members<TimestampedMember> {
       winners[i] = winner;
     }
   }
+}
+
+/** A server's load with one more request, relative to its weight. As in HAProxy, an idle server has load 0. */
+function loadOf({ inFlight, weight }: TimestampedMember): number {
+  return inFlight === 0 ? 0 : (inFlight + 1) / weight;
 }
 
 /**

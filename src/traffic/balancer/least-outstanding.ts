@@ -1,9 +1,9 @@
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkOptions } from '../../base/core/options.ts';
 import { systemRandom } from '../../base/core/system.ts';
-import { candidatesOf, canPick } from './candidates.ts';
+import { candidatesOf, canPick, isBusier, pickByCredit, runningSums, searchSums } from './candidates.ts';
 import type { Lease, NodesLike } from './balancer.ts';
 import { checkFunction, drawRandom } from './checks.ts';
-import { loadOf, Members, indexAfter, IndexedMember } from './members.ts';
+import { hasEqualWeights, Members, indexAfter, IndexedMember } from './members.ts';
 
 /** Options of {@link LeastOutstanding}. */
 export interface LeastOutstandingOptions {
@@ -15,13 +15,16 @@ export interface LeastOutstandingOptions {
   readonly random?: () => number;
 }
 
+/** The golden ratio, less 1. Its multiples, modulo 1, spread more evenly over [0, 1) than those of any other number. */
+const GOLDEN_STEP = 0.618_033_988_749_895;
+
 /**
- * Picks the server with the fewest open requests from this client, relative to its weight. Idle servers come first.
- * Tied servers take turns, starting with a random one.
+ * Picks the server with the fewest open requests from this client. Tied servers take turns, starting with a random one.
+ * With unequal weights, servers take turns by weight, and a server loses its turn if it has more than its share of the
+ * open requests.
  *
  * Use it when several clients call the servers directly and requests vary in duration: requests pile up on a slow
- * server, which then gets fewer. Idle servers get equal shares, whatever their weight. A server that fails quickly
- * attracts requests, so add `OutlierEjection`.
+ * server, which then gets fewer. A server that fails quickly attracts requests, so add `OutlierEjection`.
  *
  * O(log servers); O(servers) for the first pick after a change.
  */
@@ -34,11 +37,14 @@ export class LeastOutstanding extends Members<IndexedMember> {
   #servers: readonly IndexedMember[] = [];
   /** A tree of minimums: entry i is the smaller of entries 2i and 2i + 1. The second half holds the servers' loads. */
   #minTree = new Float64Array(0);
+  /** The running sums of the active servers' weights; undefined while those are equal. */
+  #sums: Float64Array | undefined;
+  /** The point of the weighted turns, as a fraction of the total weight. */
+  #phase = 0;
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: LeastOutstandingOptions = {}) {
     super();
-    checkOptionKeysLite('LeastOutstanding', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
     this.addAll(nodes);
   }
@@ -47,6 +53,11 @@ export class LeastOutstanding extends Members<IndexedMember> {
     const active = this.active();
     let member = active[this.#findLeastLoaded()]!;
     if (!canPick(this, member)) member = this.#leastLoadedOf(candidatesOf(this, active));
+    if (this.#sums !== undefined) {
+      const turn = this.pickView === undefined ? active[this.#nextTurn(this.#sums)] : undefined;
+      const scheduled = turn?.reasons === 0 ? turn : pickByCredit(candidatesOf(this, active));
+      if (!isBusier(scheduled, member)) member = scheduled;
+    }
     this.#next = member.place + 1 === active.length ? 0 : member.place + 1;
     this.#lastPickedOrder = member.order;
     return member.lease();
@@ -60,10 +71,10 @@ export class LeastOutstanding extends Members<IndexedMember> {
   /** Rebuilds the tree after the server list changes, and stores each server's index in its `place`. @internal */
   protected override changed(active: readonly IndexedMember[]): void {
     const { length } = active;
-    this.#next =
-      this.#lastPickedOrder === -1
-        ? Math.floor(drawRandom(this.#random) * length)
-        : indexAfter(active, this.#lastPickedOrder);
+    const isFirst = this.#lastPickedOrder === -1;
+    if (isFirst) this.#phase = drawRandom(this.#random);
+    this.#next = isFirst ? Math.floor(this.#phase * length) : indexAfter(active, this.#lastPickedOrder);
+    this.#sums = hasEqualWeights(active) ? undefined : runningSums(active);
     this.#servers = active;
     let leafCount = 1;
     while (leafCount < length) leafCount *= 2;
@@ -73,6 +84,13 @@ export class LeastOutstanding extends Members<IndexedMember> {
       tree[leafCount + index] = loadOf(member);
     });
     for (let i = leafCount - 1; i > 0; i--) tree[i] = Math.min(tree[2 * i]!, tree[2 * i + 1]!);
+  }
+
+  /** The index of the server whose turn it is by weight. */
+  #nextTurn(sums: Float64Array): number {
+    const point = this.#phase * sums[sums.length - 1]!;
+    this.#phase += this.#phase < 1 - GOLDEN_STEP ? GOLDEN_STEP : GOLDEN_STEP - 1;
+    return searchSums(sums, point);
   }
 
   /** The index of the first server with the least load, scanning from `#next` and wrapping around. */
@@ -109,4 +127,9 @@ export class LeastOutstanding extends Members<IndexedMember> {
       tree[i] = minimum;
     }
   }
+}
+
+/** A server's load with one more request, relative to its weight. It is finite even for a tiny weight. */
+function loadOf({ inFlight, weight }: IndexedMember): number {
+  return Math.min((inFlight + 1) / weight, Number.MAX_VALUE);
 }

@@ -2,9 +2,10 @@
  * The base classes of all balancing strategies: `Member` is the record of one server, and `Members` manages the set of
  * servers.
  */
+import { checkBoolean } from '../../base/core/options.ts';
 import { NoNodeError, type Balancer, type Lease, type NodesLike, type NodeState } from './balancer.ts';
 import { canPick } from './candidates.ts';
-import { checkAvailable, checkNode, checkNodes, MAX_WEIGHT } from './checks.ts';
+import { checkNode, checkNodes } from './checks.ts';
 import type { PickView } from './pick-view.ts';
 import { isUp, pendingReasons, type Reasons } from './reasons.ts';
 
@@ -120,9 +121,8 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   add(node: string, weight = 1): void {
     checkNode(node, weight);
     const existing = this.#members.get(node);
-    const capped = Math.min(weight, MAX_WEIGHT);
-    if (existing?.weight === capped) return;
-    (existing ?? this.#register(node)).weight = capped;
+    if (existing?.weight === weight) return;
+    (existing ?? this.#register(node)).weight = weight;
     this.#active = undefined;
   }
 
@@ -153,7 +153,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   }
 
   setAvailable(node: string, available: boolean): void {
-    const reasons = checkAvailable(available) ? 0 : pendingReasons(node);
+    const reasons = checkBoolean('available', available) ? 0 : pendingReasons(node);
     const member = this.#members.get(node);
     if (!member) return;
     if (isUp(member.reasons) !== isUp(reasons)) this.#active = undefined;
@@ -214,14 +214,6 @@ export function indexAfter(active: readonly Member[], lastOrder: number): number
 
 export function hasEqualWeights(members: readonly Member[]): boolean {
   return members.every(({ weight }) => weight === members[0]!.weight);
-}
-
-/**
- * A server's load with one more request, relative to its weight, as in HAProxy. An idle server has load 0, so that
- * light traffic does not all go to the heaviest.
- */
-export function loadOf({ inFlight, weight }: CountedMember): number {
-  return inFlight === 0 ? 0 : (inFlight + 1) / weight;
 }
 
 /** A strategy that keeps its servers ordered by load. */

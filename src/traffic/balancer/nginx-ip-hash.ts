@@ -1,13 +1,15 @@
 /** A port of nginx's `ip_hash`. The constants are those of nginx, so that both map a client to the same server. */
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkOptions } from '../../base/core/options.ts';
 import { checkSync } from '../../base/core/callback-results.ts';
 import { candidatesOf, canPick } from './candidates.ts';
 import type { Lease, NodesLike } from './balancer.ts';
 import { checkFunction } from './checks.ts';
 import { ipBytes } from './keys/client-address.ts';
+import { serverFullError } from './layers/wait-keys.ts';
 import { Members, UncountedMember } from './members.ts';
 import { breakTie } from './nginx-least-connections.ts';
+import { FULL } from './reasons.ts';
 
 /** Options of {@link NginxIpHash}. */
 export interface NginxIpHashOptions<Context> {
@@ -34,7 +36,8 @@ class Peer extends UncountedMember {
  * hashed whole. An invalid address counts as 0.0.0.0.
  *
  * Use it to replace nginx. Each change of the list or of a weight moves most clients; `ConsistentHashing` moves few.
- * Clients of a server that is down are spread over the others, and return later.
+ * Clients of a server that is down are spread over the others, and return later. Under `ConnectionLimits`, a client
+ * waits for its full server.
  *
  * O(servers). Weights must be whole numbers. Keep their sum to a few hundred.
  *
@@ -57,7 +60,6 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
   /** @throws InvalidOptionError for an invalid option or server, including a weight that is not a whole number */
   constructor(nodes: NodesLike, options: NginxIpHashOptions<Context>) {
     super();
-    checkOptionKeysLite('NginxIpHash', options, 'address');
     this.#address = checkFunction('address', checkOptions('options', options, 'an object with an address').address);
     this.addAll(nodes);
   }
@@ -76,7 +78,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
     return super.remove(node);
   }
 
-  /** Picks the server for a client's address. @throws NoNodeError */
+  /** Picks the server for a client's address. @throws NoNodeError; OverloadedError if that server is full */
   pick(context: Context): Lease {
     const active = this.active();
     if (this.#totalWeight === 0) {
@@ -88,6 +90,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
       for (const byte of bytes) hash = (hash * HASH_MULTIPLIER + byte) % HASH_MODULUS; // continues the previous hash
       const peer = this.#peerAt(hash % this.#totalWeight);
       if (canPick(this, peer)) return peer.lease();
+      if (peer.reasons === FULL && !this.pickView?.excluded.size) throw serverFullError('key', peer.node);
     }
     // Fall back to weighted round robin, as nginx does. `breakTie` rotates among equally loaded servers, and here every
     // load is 0.

@@ -2,7 +2,6 @@
 import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
 import { isBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptionKeysLite } from '../../base/core/options.ts';
 import type { Signer } from './layers/sessions/cookie-token.ts';
 
 /** Options of {@link hmacSigner}. */
@@ -36,7 +35,6 @@ const PURPOSE = 'quorate/balancer/sessions 1';
  * @throws InvalidOptionError
  */
 export function hmacSigner(secret: string | Uint8Array, options: HmacSignerOptions = {}): Signer {
-  checkOptionKeysLite('hmacSigner', options, 'previous');
   const { previous = [] } = options;
   if (!Array.isArray(previous) || previous.length > MAX_PREVIOUS)
     throw new InvalidOptionError('previous', previous, `a list of at most ${MAX_PREVIOUS} secrets`);

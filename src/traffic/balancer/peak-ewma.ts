@@ -1,4 +1,3 @@
-import { checkOptionKeysLite } from '../../base/core/options.ts';
 import type { NodesLike } from './balancer.ts';
 import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-choices.ts';
 
@@ -6,15 +5,19 @@ import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-ch
 export type PeakEwmaOptions = LatencyOptions;
 
 /**
- * Draws two servers at random and picks the one with the lower cost: average latency × (requests in flight + 1) /
- * weight. As in Finagle's Peak EWMA, the average jumps up to any higher latency and falls slowly (`decayMs`). So a slow
+ * Draws two servers at random and picks the one with the lower cost: average latency × (requests in flight +
+ * 1). As in Finagle's Peak EWMA, the average jumps up to any higher latency and falls slowly (`decayMs`). So a slow
  * server is avoided after one request, and tried again later.
  *
  * Use it when the latencies of servers differ or change. If some requests take a hundred times longer on any server,
  * use `LatencyQuantile` or `PowerOfTwoChoices`. Give requests a timeout: a request that hangs counts as in flight, but
  * does not raise the average latency until it ends.
  *
- * A new server is tried first, with a single request. O(1); reads the clock at the start and end of each request.
+ * Servers are drawn by weight. A server loses requests to one of another weight only if it is much busier, or more
+ * than three times as slow.
+ *
+ * A new server is tried with a single request. O(1), or O(log servers) while weights differ; reads the clock at the
+ * start and end of each request.
  */
 export class PeakEwma extends LatencyChoices<LatencyMember> {
   readonly #hasFixedPenalty: boolean;
@@ -22,7 +25,6 @@ export class PeakEwma extends LatencyChoices<LatencyMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: PeakEwmaOptions = {}) {
     super(options);
-    checkOptionKeysLite('PeakEwma', options, 'random now decayMs failureLatencyMs');
     this.#hasFixedPenalty = options.failureLatencyMs !== undefined;
     this.addAll(nodes);
   }

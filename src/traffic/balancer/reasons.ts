@@ -13,28 +13,22 @@ export const FULL = 1;
 export const EXCLUDED = 2;
 /** Outlier detection has ejected the server. It is used only as a last resort, or in panic mode. */
 export const EJECTED = 4;
-/** A health check, a custom layer or `setAvailable` has marked the server as down. It is used only in panic mode. */
+/** A health check has marked the server as down. It is used only in panic mode. */
 export const DOWN = 8;
 /** The server is out of service. It is never used, and counts as neither healthy nor unhealthy. */
 export const DRAINED = 16;
 /** Accompanies `DOWN` if the server belongs to a scale-up and is still booting. It does not lower a group's health. */
 export const STARTING = 32;
-/** An operator has stopped the server. Its load moves to other groups, but it causes no panic and is not used in one. */
+/**
+ * `setAvailable`, an agent or a custom layer has stopped the server. Its load moves to other groups, but it causes no
+ * panic and is not used in one.
+ */
 export const MAINTENANCE = 64;
 
 /** A server's weight and reasons. */
 export interface ServerState {
   readonly weight: number;
   readonly reasons: Reasons;
-}
-
-/** The internal members through which built-in balancers share state. Custom balancers have none of them. */
-export interface SharesState {
-  /**
-   * Tells a strategy that its weights are computed, for example by slow start. The strategy must then divide requests
-   * by weight even while all servers are idle.
-   */
-  useDerivedWeights(): void;
 }
 
 /** Whether a server is in service and healthy, although it may be full. */
@@ -48,7 +42,7 @@ let currentReasons: Reasons | undefined;
 
 /** The reasons for the `setAvailable(node, false)` call in progress. */
 export function pendingReasons(node: string): Reasons {
-  return (currentNode === node && currentReasons) || DOWN;
+  return (currentNode === node && currentReasons) || MAINTENANCE;
 }
 
 /**
@@ -67,9 +61,4 @@ export function setReasons(balancer: Pick<Balancer, 'setAvailable'>, node: strin
     currentNode = outerNode;
     currentReasons = outerReasons;
   }
-}
-
-/** See {@link SharesState.useDerivedWeights}. */
-export function useDerivedWeights(balancer: object): void {
-  (balancer as Partial<SharesState>).useDerivedWeights?.();
 }

@@ -1,8 +1,7 @@
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptions } from '../../base/core/options.ts';
 import { readTime } from '../detector/times.ts';
 import type { Balancer, NodeState } from './balancer.ts';
 import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.ts';
-import { useDerivedWeights } from './reasons.ts';
 
 /** The load that a server reports, measured since its last report or over the last few seconds. */
 export interface LoadReport {
@@ -55,8 +54,8 @@ interface ServerReport {
  * the mean weight of the others.
  *
  * Add servers to this object, not to the balancer, or the weights are overwritten: use
- * `followEndpoints(weights, source)` or `replaceNodes`. Weights in your list are ignored, except 0, which drains a
- * server. Do not combine it with strategies that measure load themselves.
+ * `followEndpoints(weights, source)` or `replaceNodes`. A weight in your list multiplies the reported one, so a
+ * canary stays small, and 0 drains a server. Do not combine it with strategies that measure load themselves.
  *
  * Call `update` about once a second: O(servers).
  */
@@ -66,19 +65,19 @@ export class ReportedWeights {
   readonly #expirationMs: number;
   readonly #errorPenalty: number;
   readonly #reporters = new Map<string, ServerReport>();
-  /** The weights of the last update. */
-  #weights: ReadonlyMap<string, number> = new Map();
+  /** The reported weights of the last update, relative to their mean. */
+  #factors: ReadonlyMap<string, number> = new Map();
+  /** Each server's weight as listed, and as the balancer has stored it after the factor. */
+  readonly #weights = new Map<string, { readonly listed: number; readonly applied: number | undefined }>();
 
   /** @throws InvalidOptionError */
   constructor(
     balancer: Pick<Balancer, 'nodes' | 'add' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>,
     options: ReportedWeightsOptions = {},
   ) {
-    checkOptionKeysLite('ReportedWeights', options, 'blackoutMs expirationMs errorPenalty');
     checkOptions('options', options);
     const { blackoutMs = 10_000, expirationMs = 180_000, errorPenalty = 1 } = options;
     this.#balancer = checkBalancer('balancer', balancer);
-    useDerivedWeights(balancer);
     this.#blackoutMs = checkNumber('blackoutMs', blackoutMs, { min: 0, integer: false });
     this.#expirationMs = checkNumber('expirationMs', expirationMs, { min: 1, integer: false });
     this.#errorPenalty = checkNumber('errorPenalty', errorPenalty, { min: 0, integer: false });
@@ -91,20 +90,32 @@ export class ReportedWeights {
 
   /** {@inheritDoc Balancer.stateOf} */
   stateOf(node: string): NodeState | undefined {
-    return this.#balancer.stateOf?.(node);
+    const state = this.#balancer.stateOf?.(node);
+    return state && { weight: this.#listedWeight(node), available: state.available };
   }
 
-  /**
-   * Adds a server to the balancer, weighted by its reports. `weight` is ignored, except that 0 drains the server.
-   * @throws InvalidOptionError
-   */
+  /** The balancer that this object feeds, for `walkLayers`. @internal */
+  get inside(): readonly object[] {
+    return [this.#balancer];
+  }
+
+  /** Adds a server to the balancer, or changes the weight that its reports multiply. @throws InvalidOptionError */
   add(node: string, weight = 1): void {
     checkNode(node, weight);
-    this.#balancer.add(node, weight === 0 ? 0 : (this.#weights.get(node) ?? 1));
+    this.#balancer.add(node, weight * (this.#factors.get(node) ?? 1));
+    this.#weights.set(node, { listed: weight, applied: this.#balancer.stateOf?.(node)?.weight });
+  }
+
+  /** A server's weight without its reports. A weight that was set directly on the balancer replaces the listed one. */
+  #listedWeight(node: string): number {
+    const current = this.#balancer.stateOf?.(node)?.weight;
+    const { listed, applied } = this.#weights.get(node) ?? {};
+    return (current === applied ? listed : current) ?? 1;
   }
 
   /** Removes a server from the balancer. */
   remove(node: string): void {
+    this.#weights.delete(node);
     this.#balancer.remove?.(node);
   }
 
@@ -117,7 +128,7 @@ export class ReportedWeights {
   report(node: string, load: LoadReport, now: number): void {
     now = readTime('now', now);
     const { requestsPerSecond: rate, utilization, errorsPerSecond: errors = 0 } = load;
-    const weight = rate / (Number(utilization) + (errors / rate) * this.#errorPenalty);
+    const weight = rate / (utilization + (errors / rate) * this.#errorPenalty);
     if (!(rate > 0 && utilization > 0 && errors >= 0 && weight > 0 && weight < MAX_WEIGHT)) return;
     const before = this.#reporters.get(node);
     if (before === undefined && this.#reporters.size >= MAX_REPORTERS) return;
@@ -135,13 +146,13 @@ export class ReportedWeights {
       else if (now - since >= this.#blackoutMs) validWeights.set(node, weight);
     }
     const mean = [...validWeights.values()].reduce((a, b) => a + b, 0) / validWeights.size;
-    // Divide by the mean, so that the default weight of 1 makes a server without reports average. Never return 0, which
+    // Divide by the mean, so that the default factor of 1 makes a server without reports average. Never return 0, which
     // would drain the server.
     const relativeWeight = (weight: number): number => Math.max(weight / mean, Number.MIN_VALUE);
-    this.#weights = new Map(
+    this.#factors = new Map(
       validWeights.size < 2 ? [] : Array.from(validWeights, ([node, weight]) => [node, relativeWeight(weight)]),
     );
-    for (const node of nodes)
-      if (this.#balancer.stateOf?.(node)?.weight !== 0) this.#balancer.add(node, this.#weights.get(node) ?? 1);
+    for (const node of this.#weights.keys()) if (!nodes.has(node)) this.#weights.delete(node);
+    for (const node of nodes) this.add(node, this.#listedWeight(node));
   }
 }

@@ -1,6 +1,6 @@
 import { greatestCommonDivisor } from '../../base/core/arithmetic.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptionKeysLite, checkOptions } from '../../base/core/options.ts';
+import { checkOptions } from '../../base/core/options.ts';
 import { candidatesOf, pickByCredit } from './candidates.ts';
 import type { Lease, NodesLike } from './balancer.ts';
 import { checkFunction, checkNode, drawRandom } from './checks.ts';
@@ -50,7 +50,6 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: StaticRoundRobinOptions = {}) {
     super();
-    checkOptionKeysLite('StaticRoundRobin', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);
     this.#next = drawRandom(checkFunction('random', random));
     this.addAll(nodes);

@@ -231,6 +231,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   #dueAt: WeakMap<ServerState, number> | undefined;
   readonly #scaleUp = new ScaleUp();
   #runningChecks = 0;
+  /** How many gates have each server. */
+  readonly #gateCounts = new Map<string, number>();
   #closed = false;
 
   /** @throws InvalidOptionError */
@@ -284,6 +286,24 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     if (!server.healthy) this.#listeners.emit(node, true);
     if (replacement !== undefined && !this.isHealthy(replacement)) this.#startListeners.emit(replacement);
     return true;
+  }
+
+  /**
+   * Checks a server for a `HealthGate`, until every gate that has the server has called the returned function.
+   *
+   * @param names - the server's names. The first is used, unless the server is already checked under another
+   * @internal
+   */
+  retain(names: readonly string[]): () => void {
+    const node = names.find((name) => this.#nodes.has(name)) ?? names[0]!;
+    if (!this.#closed) this.add(node);
+    this.#gateCounts.set(node, (this.#gateCounts.get(node) ?? 0) + 1);
+    return () => {
+      const count = this.#gateCounts.get(node)! - 1;
+      if (count > 0) return void this.#gateCounts.set(node, count);
+      this.#gateCounts.delete(node);
+      this.remove(node);
+    };
   }
 
   /** Whether a server is healthy. Unknown servers count as healthy. After `close`, the last state stays. */

@@ -30,6 +30,8 @@ export interface HealthSource {
    * @internal
    */
   isMemberDown?(name: string): boolean;
+  /** Checks a server until the returned function is called; see `HealthChecks.retain`. @internal */
+  retain?(names: readonly string[]): () => void;
   /** Whether a server belongs to a scale-up, and has not proved healthy yet. @internal */
   isStarting?(node: string): boolean;
   /** Calls the listener when an unhealthy server no longer counts as starting. @internal */
@@ -67,6 +69,7 @@ export function allOf(...sources: readonly HealthSource[]): HealthSource {
   return {
     isHealthy,
     isMemberDown: (name) => sources.some((source) => source.isMemberDown?.(name)),
+    retain: (names) => subscribeAll((source) => source.retain?.(names)),
     isStarting: (node) => sources.some((source) => source.isStarting?.(node)),
     subscribe: (listener) => subscribeAll((source) => source.subscribe((node) => listener(node, isHealthy(node)))),
     onStartEnded: (listener) => subscribeAll((source) => source.onStartEnded?.(listener)),

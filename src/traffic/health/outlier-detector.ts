@@ -2,10 +2,15 @@
  * Passive health checking, as in Envoy: watches the results of real requests, and temporarily ejects servers that fail
  * much more often than the others.
  */
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../base/core/options.ts';
+import {
+  checkBoolean,
+  checkFunction,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  defaultUpTo,
+} from '../../base/core/options.ts';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.ts';
-import { isPromise } from '../../base/core/callback-results.ts';
 import { systemNow } from '../../base/core/system.ts';
 import { readTime } from '../detector/times.ts';
 
@@ -13,8 +18,8 @@ import { readTime } from '../detector/times.ts';
 export type EjectionReason = 'consecutive-failures' | 'success-rate' | 'failure-percentage';
 
 /**
- * Options of {@link OutlierDetector}. The numbers are those of Envoy and gRPC (proposal A50); all rules are on by
- * default.
+ * Options of {@link OutlierDetector}. The numbers are those of Envoy and gRPC (proposal A50), except for
+ * `maxEjected`. All rules are on by default.
  */
 export interface OutlierDetectorOptions extends LogOptions {
   /** How often the servers' failure rates are compared, in milliseconds. @defaultValue 10000 */
@@ -37,7 +42,7 @@ export interface OutlierDetectorOptions extends LogOptions {
    * value: with 15 servers, 0.1 allows two to be ejected. Any value above 0 allows at least one. The last server is
    * never ejected.
    *
-   * @defaultValue 0.1
+   * @defaultValue 0.5: a wider failure usually has a shared cause
    */
   readonly maxEjected?: number;
   /** How many failures in a row eject a server at once; `false` turns this rule off. @defaultValue 5, as in Envoy */
@@ -58,6 +63,9 @@ export interface OutlierDetectorOptions extends LogOptions {
   readonly now?: () => number;
 }
 
+/** The default of {@link OutlierDetectorOptions.maxEjected}. */
+export const DEFAULT_MAX_EJECTED = 0.5;
+
 const OUTLIER_KEYS = `intervalMs baseEjectionMs maxEjectionMs maxEjected consecutiveFailures successRate
   failurePercentage onEjection onReturn now log`;
 
@@ -69,7 +77,7 @@ export interface OutlierStatus extends OutlierCounts {
   readonly ejectedUntil: number | null;
   /**
    * The length of the server's last ejection, as a multiple of `baseEjectionMs`. It falls by one, down to 0, for each
-   * full interval in which the server is not ejected. Unless you set `intervalMs`, that fall is undone if the server is
+   * full interval in which the server is not ejected. That fall is undone if the server is
    * ejected again before any request has succeeded.
    */
   readonly multiplier: number;
@@ -123,7 +131,7 @@ export class OutlierDetector {
   constructor(options: OutlierDetectorOptions = {}) {
     checkOptions('options', options);
     checkOptionKeys('OutlierDetector', options, OUTLIER_KEYS);
-    const { intervalMs = 10_000, maxEjectionMs = 300_000, maxEjected = 0.1 } = options;
+    const { intervalMs = 10_000, maxEjectionMs = 300_000, maxEjected = DEFAULT_MAX_EJECTED } = options;
     const { baseEjectionMs = defaultUpTo(30_000, maxEjectionMs) } = options;
     const { consecutiveFailures = 5, successRate = {}, failurePercentage = {} } = options;
     this.#intervalMs = checkNumber('intervalMs', intervalMs, { min: 1 });
@@ -173,7 +181,7 @@ export class OutlierDetector {
       const now = this.#update();
       // Ignore a request that began before the server was ejected or removed.
       if (ended.ejectionEnd === ejectionEnd && !this.#ejected.has(ended))
-        this.#recordResult(ended, isFailure(failed), now);
+        this.#recordResult(ended, checkBoolean('failed', failed), now);
     };
   }
 
@@ -291,7 +299,7 @@ export class OutlierDetector {
     // with slow or rare requests, it just took several intervals to fail again.
     server.multiplier = Math.max(server.multiplier, server.unrecoveredMultiplier);
     if (server.multiplier * this.#baseEjectionMs < this.#maxEjectionMs) server.multiplier++;
-    if (this.#options.intervalMs === undefined) server.unrecoveredMultiplier = server.multiplier;
+    server.unrecoveredMultiplier = server.multiplier;
     const forMs = Math.min(server.multiplier * this.#baseEjectionMs, this.#maxEjectionMs);
     server.ejectionEnd = now + forMs;
     server.requests = server.failures = server.consecutiveFailures = 0;
@@ -313,13 +321,6 @@ export class OutlierDetector {
   }
 }
 
-/** Reads a `failed` flag. It also accepts `{ failed }`, the form that a balancer's `done` takes. */
-function isFailure(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return Boolean(value);
-  if (isPromise(value)) throw new InvalidOptionError('failed', value, 'true or false');
-  return !('failed' in value) || Boolean(value.failed);
-}
-
 /** The counts of a server's requests in one interval. */
 export interface OutlierCounts {
   /** Requests that ended. */
@@ -334,10 +335,11 @@ export interface OutlierCounts {
  */
 export interface SuccessRateOptions {
   /**
-   * A server is ejected if its success rate is more than this many standard deviations below the mean.
+   * A server is ejected if its success rate is more than this many standard deviations below the mean. It must also
+   * have more failures than chance explains, given the failure rate of the other servers or 1 %, whichever is higher:
+   * 10 of 100, or 31 of 1000.
    *
-   * @defaultValue 1.9. Unless you set this option or `minRequests`, the server must also have more failures than chance
-   * explains, given the failure rate of the other servers or 1 %, whichever is higher: 10 of 100, or 31 of 1000
+   * @defaultValue 1.9
    */
   readonly stdevFactor?: number;
   /**
@@ -391,7 +393,6 @@ function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
     const mean = average(rates);
     const threshold = mean - stdevFactor * Math.sqrt(average(rates.map((rate) => (rate - mean) ** 2))) - ROUNDING;
     const outliers = candidates.filter((node) => successRate(node) < threshold);
-    if (options.stdevFactor !== undefined || options.minRequests !== undefined) return outliers;
     // In a healthy fleet the deviation is almost 0, so that one stray error would make an outlier.
     const othersRate = 1 - average(rates.filter((rate) => rate >= threshold));
     return outliers.filter((node) => exceedsChance(node, Math.max(othersRate, BACKGROUND_FAILURE_RATE)));

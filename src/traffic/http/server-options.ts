@@ -131,7 +131,7 @@ export interface ServersOptions extends LogOptions {
   /**
    * When to eject a server temporarily because it fails more than the others; `false` disables this.
    *
-   * @defaultValue `{ maxEjected: 0.5 }`: a server is ejected after 5 failures in a row, for 30 s the first time. So is
+   * @defaultValue `{}`: a server is ejected after 5 failures in a row, for 30 s the first time. So is
    * one whose success rate is far below the others'. Ejections stop once half of the servers are ejected, since a wider
    * failure usually has another cause. If servers differ in `priority`, all but one may be ejected, so that a standby can take over
    */
@@ -142,7 +142,8 @@ export interface ServersOptions extends LogOptions {
    *
    * @defaultValue servers get shares of the requests by weight, and of equal servers the least busy is picked. A
    * server that is far slower than another, or far busier than a similar one, is skipped. WebSockets do not count, and
-   * responses of unknown length only for a minute, or until the available servers change. Only the default follows the `priority` of endpoints
+   * responses of unknown length only for a minute, or until the available servers change. The default follows the `priority` of
+   * endpoints. With another balancer, a list with several priorities needs `PriorityLevels` or `Backups`
    */
   readonly balancer?: Balancer<HttpRequest> | Balancer;
   /**

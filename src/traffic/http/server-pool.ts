@@ -13,10 +13,11 @@ import { RendezvousHash } from '../../base/hashing/rendezvous.ts';
 import { onAbort, waitAtMost } from '../../base/waiting/index.ts';
 import type { Balancer, Lease } from '../balancer/balancer.ts';
 import { ConsistentHashing } from '../balancer/consistent-hashing.ts';
-import { applyingTo } from '../balancer/endpoints/follow-endpoints.ts';
+import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoints.ts';
 import { noServersReason, type ApplyList } from '../members/follow-source.ts';
 import type { HttpRequest } from '../balancer/keys/http-request.ts';
 import { resolveBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.ts';
+import { ByPriority } from '../balancer/layers/by-priority.ts';
 import { HealthGate } from '../balancer/layers/health-gate.ts';
 import { walkLayers } from '../balancer/layers/layer.ts';
 import { OutlierEjection } from '../balancer/layers/outlier-ejection.ts';
@@ -32,9 +33,9 @@ import {
   type HealthChecksOptions,
   type IsHealthyOptions,
 } from '../health/health-checks.ts';
+import { DEFAULT_MAX_EJECTED } from '../health/outlier-detector.ts';
 import type { RetryBudget } from '../resilience/retry-budget.ts';
 import { isRepeatable, type RetryableRequest } from './attempts.ts';
-import { ByPriority } from './by-priority.ts';
 import { underlyingCause, NoServerError } from './errors.ts';
 import {
   parseFixedServers,
@@ -68,9 +69,6 @@ function defaultTimeoutMs<Context>({
   const queueTimeoutMs = (balancer && queues.get(balancer)?.timeoutMs) ?? 0;
   return Math.max(30_000, ...[attemptTimeoutMs, connectTimeoutMs, queueTimeoutMs].filter(Number.isSafeInteger));
 }
-
-/** The default for the largest fraction of servers that outlier detection may eject. */
-const MAX_EJECTED = 0.5;
 
 export const DURATION_RANGE = { min: 0, max: Infinity, integer: false };
 
@@ -125,12 +123,12 @@ export class ServerPool<Context = HttpRequest> {
   readonly #userGates: readonly HealthGate<Context>[];
   readonly #unwatch: Cancel | undefined;
   readonly #warnOnce: WarnOnce;
-  readonly #usesPriorities: boolean;
+  /** The default balancer; undefined if the user passed one. */
+  readonly #byPriority: ByPriority<Context> | undefined;
   /** The last list that had servers. */
   #listed: readonly ListedServer[] = [];
   /** The names under which each server is listed. Kept only for the user's gates. */
   #names = new Map<string, string[]>();
-  #priorities = new Map<string, number>();
   #closed: Promise<void> | undefined;
   /** The default strategy's count of the latest pick, on its way to `wrapLease`. The layers between cannot carry it. */
   #latestLoad: CountedLoad | undefined;
@@ -157,15 +155,14 @@ export class ServerPool<Context = HttpRequest> {
     this.budget = resolveBudget(this, clock, budget);
     this.defaults = defaultLimits({ maxAttempts: options.maxAttempts, budget });
     this.#hasDefaultMaxEjected = ejection !== false && ejection?.maxEjected === undefined;
-    this.#usesPriorities = options.balancer === undefined;
     this.#warnOnce = createWarnOnce(options);
     this.#name = name;
     this.#parseName = parseName;
     // The server list is normally rotated at random, so that clients start on different servers. Disable that for a
     // balancer that hashes keys (its `weighting` is `placed`), since its key mapping may depend on the order.
     this.#random = options.balancer?.weighting === 'placed' ? () => 0 : random;
-    const priorityOf = (url: string): number => this.#priorities.get(url) ?? 0;
-    let balancer = (options.balancer ?? new ByPriority(() => strategy(clock), priorityOf)) as Balancer<Context>;
+    let balancer = (options.balancer ??
+      (this.#byPriority = new ByPriority(() => strategy(clock)))) as Balancer<Context>;
     if (ejection !== false) balancer = this.#ejection = new OutlierEjection(balancer, { now, ...ejection });
     if (checks !== undefined) {
       const { onError, log } = options;
@@ -225,15 +222,16 @@ export class ServerPool<Context = HttpRequest> {
 
   /** Records the priorities of a new list, and returns its servers in the order in which to add them. */
   #prepare(list: readonly ListedServer[]): [url: string, weight: number][] {
+    checkPriorities(this.balancer, list);
     this.#listed = list;
     this.#names = new Map();
     if (this.#userGates.length > 0)
       for (const { node, name } of list) this.#names.set(node, [...(this.#names.get(node) ?? []), name]);
-    this.#priorities = new Map(list.map(({ node, priority }) => [node, priority]));
+    if (this.#byPriority) this.#byPriority.priorities = new Map(list.map(({ node, priority }) => [node, priority]));
     // A lower-priority (standby) server gets requests only when no preferred server is usable. So with standbys,
     // outlier detection must be allowed to eject every server.
-    const hasStandby = this.#usesPriorities && new Set(this.#priorities.values()).size > 1;
-    if (this.#hasDefaultMaxEjected) this.#ejection!.outlierDetector.maxEjected = hasStandby ? 1 : MAX_EJECTED;
+    const hasStandby = list.some(({ priority }) => priority !== list[0]!.priority);
+    if (this.#hasDefaultMaxEjected) this.#ejection!.outlierDetector.maxEjected = hasStandby ? 1 : DEFAULT_MAX_EJECTED;
     return rotate(list, this.#random).map(({ node, weight }) => [node, weight]);
   }
 

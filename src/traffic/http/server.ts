@@ -148,7 +148,7 @@ export class ServerLease implements OpenListItem {
   }
 }
 
-/** A pool's servers by URL. Additions and removals are also applied to the balancer and the health checks. */
+/** A pool's servers by URL. Additions and removals are also applied to the balancer. */
 export class ServerSet {
   readonly #servers = new Map<string, PooledServer>();
   /** Removed servers whose requests are still open. */
@@ -178,19 +178,17 @@ export class ServerSet {
     const server = this.#servers.get(url);
     if (server === undefined) this.#servers.set(url, new PooledServer(url, weight));
     else server.weight = weight;
-    this.#checks?.add(url);
     this.#removedUrls.delete(url);
     if (server === undefined) this.#updateAutoDrain(url);
   }
 
   remove(url: string): void {
-    this.#balancer.remove(url); // first, because the health checks report a removed node as healthy
     const server = this.#servers.get(url);
     if (server === undefined) return;
     this.#servers.delete(url);
     this.#removedWithRequests.add(server);
     void server.whenIdle().then(() => this.#removedWithRequests.delete(server));
-    this.#checks?.remove(url);
+    this.#balancer.remove(url); // only now, because the health checks report a removed server as healthy
     this.#removedUrls.add(url);
     if (this.#removedUrls.size > MAX_REMOVED) this.#removedUrls.delete(this.#removedUrls.values().next().value!);
     this.#updateAutoDrain(url);

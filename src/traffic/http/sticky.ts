@@ -19,7 +19,7 @@ export type StickyBy =
 /** The options of sticky sessions that this process keeps in a table. `whenUnavailable` applies only with `learn`. */
 export interface StickyOptions extends Pick<
   SessionTableOptions<HttpRequest>,
-  'idleMs' | 'maxSessions' | 'whenUnavailable' | 'waitWhenFull'
+  'idleMs' | 'maxSessions' | 'whenUnavailable'
 > {
   /**
    * Whether the servers issue the session ids, as with `JSESSIONID` or `Mcp-Session-Id`. A new id in that response
@@ -41,7 +41,7 @@ export interface StickySettings<Context> {
   readonly issuedIds: ((fields: ResponseFields) => readonly string[]) | undefined;
 }
 
-const TABLE_KEYS = 'idleMs maxSessions waitWhenFull';
+const TABLE_KEYS = 'idleMs maxSessions';
 
 /** Validates that `sticky` names a header or a cookie. @throws InvalidOptionError unless exactly one of them is set */
 export function checkSticky(sticky: unknown): { header?: string; cookie?: string; learn: boolean } {

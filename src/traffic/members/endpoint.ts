@@ -5,9 +5,9 @@ export interface Endpoint {
   /** The server's share of requests relative to other servers, from 0. @defaultValue 1 */
   readonly weight?: number;
   /**
-   * The server's priority level; lower levels are preferred, as in SRV records. `balancedFetch`, `reverseProxy` and
-   * `tcpProxy` use a level only while the lower ones have no available server. If you choose the balancer yourself,
-   * give the levels to `PriorityLevels`.
+   * The server's priority level; lower levels are preferred, as in SRV records. HTTP and RPC clients and the proxies
+   * use a level only while the lower ones have no available server. If you choose the balancer yourself, it needs
+   * `PriorityLevels` or `Backups`, or a list with several priorities is rejected.
    *
    * @defaultValue none, which counts as 0
    */

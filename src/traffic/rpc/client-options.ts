@@ -2,7 +2,8 @@ import { checkLiveList, checkNumber } from '../../base/core/options.ts';
 import { createWarnOnce } from '../../base/core/report.ts';
 import { checkClock, systemRandom } from '../../base/core/system.ts';
 import { resolveBudget } from '../balancer/layers/attempts.ts';
-import { TwoChoicesByWeight } from '../balancer/power-of-two-choices.ts';
+import { ByPriority } from '../balancer/layers/by-priority.ts';
+import { PowerOfTwoChoices } from '../balancer/power-of-two-choices.ts';
 import type { AttemptsOptions } from './attempts.ts';
 import type { RpcClientOptions } from './client.ts';
 import { checkCodecs, type CallCodec } from './codecs.ts';
@@ -30,7 +31,7 @@ export function checkClientOptions(
     clock,
     random,
     warnOnce: createWarnOnce(options),
-    balancer: options.balancer ?? new TwoChoicesByWeight([], random),
+    balancer: options.balancer ?? new ByPriority(() => new PowerOfTwoChoices([], { random })),
     maxAttempts: checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 }),
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false }),
     hedgeMs: hedgeMs === undefined ? undefined : checkNumber('hedgeMs', hedgeMs, { min: 0, integer: false }),

@@ -64,7 +64,7 @@ export interface RpcClientOptions extends LogOptions {
   /**
    * Picks the server for each call. Pass a balancer that has no servers yet. It may be wrapped in layers.
    *
-   * @defaultValue `PowerOfTwoChoices`, with `drawByWeight` while the weights of the servers differ. A server that
+   * @defaultValue `PowerOfTwoChoices`, among the servers with the preferred `priority`. A server that
    * fails five calls in a row is avoided for 15 s
    */
   readonly balancer?: AnyBalancer;

@@ -8,7 +8,10 @@ import { checkBoolean } from '../../base/core/options.ts';
 import type { ReportOptions } from '../../base/core/report.ts';
 import type { Endpoint } from '../members/endpoint.ts';
 import { NoNodeError } from '../balancer/balancer.ts';
-import { applyingTo } from '../balancer/endpoints/follow-endpoints.ts';
+import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoints.ts';
+import { ByPriority } from '../balancer/layers/by-priority.ts';
+import { ownReasons } from '../balancer/layers/effective-state.ts';
+import { DOWN, MAINTENANCE, setReasons } from '../balancer/reasons.ts';
 import { noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.ts';
 import { isMemberSource, type Members, type MemberSource } from '../members/member-source.ts';
 import { SourceFollower } from '../members/source-follower.ts';
@@ -106,8 +109,11 @@ export class RpcServerList {
       skipsInvalid(source) ? validatingBalancer(this.#balancer, this.#addresses) : this.#balancer,
     );
     const apply: ApplyList = (endpoints, skipped) => {
+      checkPriorities(this.#balancer, endpoints);
       const ids = endpoints.map(({ node }) => node);
       this.#addresses.replace(ids);
+      if (this.#balancer instanceof ByPriority)
+        this.#balancer.priorities = new Map(endpoints.map(({ node, priority = 0 }) => [node, priority]));
       for (const id of this.#failures?.keys() ?? []) if (!ids.includes(id)) this.#failures!.delete(id);
       this.#mayHaveNoServers = this.#areDraining = endpoints.every(({ weight }) => weight === 0);
       update(endpoints, skipped);
@@ -202,7 +208,7 @@ export class RpcServerList {
   avoid(id: NodeId): void {
     if (!this.#balancer.nodes.includes(id)) return;
     this.#avoidedServers.get(id)?.();
-    this.#balancer.setAvailable(id, false);
+    this.#setAvoided(id, true);
     const cancel = this.#clock.after(AVOID_MS, () => this.#restore(id));
     this.#avoidedServers.set(id, cancel);
   }
@@ -215,7 +221,12 @@ export class RpcServerList {
   #restore(id: NodeId): void {
     this.#avoidedServers.get(id)?.();
     this.#avoidedServers.delete(id);
-    this.#balancer.setAvailable(id, true);
+    this.#setAvoided(id, false);
+  }
+
+  /** A server that the user has taken out of service stays out. */
+  #setAvoided(id: NodeId, isAvoided: boolean): void {
+    if (ownReasons(this.#balancer, id) !== MAINTENANCE) setReasons(this.#balancer, id, isAvoided ? DOWN : 0);
   }
 
   close(): void {

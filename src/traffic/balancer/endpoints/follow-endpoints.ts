@@ -1,11 +1,18 @@
 import { isList, type FixedMembers } from '../../../base/core/members.ts';
-import { checkNumber, checkOptionKeysLite, checkOptions, checkRecord } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.ts';
 import { createWarnOnce, resolveOnError, type LogOptions } from '../../../base/core/report.ts';
 import type { Endpoint } from '../../members/endpoint.ts';
-import { followSource, MAX_NODES, sourceReporter, type ApplyList } from '../../members/follow-source.ts';
+import {
+  EndpointsRefusedError,
+  followSource,
+  MAX_NODES,
+  sourceReporter,
+  type ApplyList,
+} from '../../members/follow-source.ts';
 import { isMemberSource, type Members } from '../../members/member-source.ts';
 import type { Balancer } from '../balancer.ts';
 import { checkBalancer } from '../checks.ts';
+import { walkLayers } from '../layers/layer.ts';
 import { replaceValidNodes } from '../replace-nodes.ts';
 
 /** Options of {@link followEndpoints}. */
@@ -18,7 +25,7 @@ export interface FollowEndpointsOptions extends LogOptions {
    */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called with each list before it is applied to the balancer. Update health checks and grouping layers here. If it
+   * Called with each list before it is applied to the balancer. Note priorities and zones for grouping layers here. If it
    * throws, the list is not used.
    *
    * @defaultValue none
@@ -52,6 +59,9 @@ export interface FollowEndpointsOptions extends LogOptions {
  * The last good list stays if the source fails, or yields an empty or invalid list. If the source has
  * `skipInvalid: true`, as registries and `memberEndpoints` do, only the invalid entries are skipped.
  *
+ * A list with several priorities, such as SRV records with a standby, is rejected unless the balancer has a
+ * `PriorityLevels` or `Backups` layer.
+ *
  * Resolves when the source ends. It runs in the background and does not keep the process alive. O(servers) per list.
  *
  * To skip invalid entries in a custom source, use `Object.assign(source, { skipInvalid: true })`. If the balancer then
@@ -67,18 +77,36 @@ export async function followEndpoints(
 ): Promise<void> {
   checkOptions('options', options);
   const warn = createWarnOnce(options);
-  checkOptionKeysLite('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes', warn);
+  checkOptionKeys('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes', warn);
   checkBalancer('balancer', balancer);
   const { signal, onEndpoints, allowEmpty = false } = options;
   const onError = resolveOnError(options) ?? sourceReporter(options, source);
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? MAX_NODES, { min: 1 });
   const update = applyingTo(balancer);
   const apply: ApplyList = (endpoints, skipped) => {
+    checkPriorities(balancer, endpoints);
     onEndpoints?.(endpoints);
     update(endpoints, skipped);
   };
   const rules = { signal, maxNodes, apply, onError, allowsEmpty: () => allowEmpty };
   await followSource(isMemberSource(source) ? source : once(namesIn(source)), rules);
+}
+
+/**
+ * Refuses a list with several priorities if the balancer would treat them alike, and so send requests to a standby.
+ *
+ * @throws EndpointsRefusedError
+ */
+export function checkPriorities(balancer: object, endpoints: readonly Endpoint[]): void {
+  const priorities = [...new Set(endpoints.map(({ priority = 0 }) => priority))].sort((a, b) => a - b);
+  if (priorities.length < 2) return;
+  const layers = [...walkLayers(balancer as Balancer<never>)];
+  // Only balancers and hashes choose servers. `HealthChecks` must get the standby too.
+  const choosesServers = layers.some((layer) => 'pick' in layer || 'getN' in layer);
+  if (!choosesServers || layers.some((layer) => 'ranksGroups' in layer)) return;
+  throw new EndpointsRefusedError(
+    `it has the priorities ${priorities.join(', ')}, which the balancer would treat alike; add PriorityLevels or Backups`,
+  );
 }
 
 /** A short form of `listMembers`, whose messages would not fit into the size limit of `quorate/balancer`. */

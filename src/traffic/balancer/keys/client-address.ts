@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkOptionKeysLite, checkOptions } from '../../../base/core/options.ts';
+import { checkList, checkOptions } from '../../../base/core/options.ts';
 import { checkSync } from '../../../base/core/callback-results.ts';
 import { canonicalIp, parseIpv6 } from '../../../base/id/ip.ts';
 import { checkFunction } from '../checks.ts';
@@ -45,7 +45,6 @@ const MAX_HOPS = 64;
  */
 export function clientAddress(connection: ClientConnection, options: ClientAddressOptions): string | undefined {
   const { remoteAddress = '', headers, proxyHeader } = connection;
-  checkOptionKeysLite('clientAddress', options, 'trusted header');
   const { trusted, header = 'x-forwarded-for' } = checkOptions('options', options, 'an object with trusted');
   checkFunction('trusted', trusted, "a function such as trustedProxies(['10.0.0.0/8'])");
   const isTrusted = (proxy: string): boolean => checkSync('trusted', trusted(proxy));

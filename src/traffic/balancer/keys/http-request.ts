@@ -1,6 +1,6 @@
 /** Functions that extract a balancing key from an HTTP request: a header, a cookie, the path or a query parameter. */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeysLite } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 
 /** Header fields: Node.js's `request.headers`, a fetch `Headers` object, or an object of names and values. */
 export type HeaderFields =
@@ -68,7 +68,7 @@ export function headerKey(
   name: string,
   options: HeaderKeyOptions = {},
 ): (request: Pick<HttpRequest, 'headers'>) => string | undefined {
-  const { domainOnly = false } = checkOptionKeysLite('headerKey', options, 'domainOnly');
+  const { domainOnly = false } = options;
   const field = checkToken('header', name).toLowerCase();
   return ({ headers }) => {
     const value = fieldValue(headers, field) ?? '';
@@ -136,7 +136,6 @@ const SCHEME_AND_AUTHORITY = /^[a-z][a-z\d+.-]*:\/\/([^/?#]*)/i;
  * @throws InvalidOptionError for an invalid option; the function that it returns never throws
  */
 export function uriKey(options: UriKeyOptions = {}): (request: Pick<HttpRequest, 'url'>) => string | undefined {
-  checkOptionKeysLite('uriKey', options, 'whole len depth');
   const { whole = false, len, depth } = options;
   if (len !== undefined) checkNumber('len', len, { min: 1 });
   if (depth !== undefined) checkNumber('depth', depth, { min: 1 });

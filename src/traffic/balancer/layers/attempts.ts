@@ -13,6 +13,7 @@ import { reasonOf } from '../../../base/core/reason.ts';
 import { warnOnce } from '../../../base/core/report.ts';
 import { checkClock } from '../../../base/core/system.ts';
 import { backOffMs, checkSignal, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.ts';
+import { ReturnedFailure } from '../../resilience/http-answers.ts';
 import { RetryBudget } from '../../resilience/retry-budget.ts';
 import { isNotYet, isOutOfTime, isOwnFault } from '../../resilience/verdict.ts';
 import type { Balancer, Lease, RequestResult } from '../balancer.ts';
@@ -35,8 +36,11 @@ export interface Attempt {
 }
 
 /**
- * Sends a request to a server, and should reject if the server fails. Local errors (`OverloadedError`, `too-large`,
- * `not-encodable`, `invalid-option`) do not count against the server.
+ * Sends a request to a server. The attempt fails if this function throws, returns an `Error`, or returns a `Response`
+ * with status 408, 429, or 5xx other than 501 and 505. If the last attempt returns such a value, the caller gets it.
+ *
+ * Local errors (`OverloadedError`, `too-large`, `not-encodable`, `invalid-option`) and statuses below 500 do not count
+ * against the server.
  */
 export type Send<T> = (node: string, attempt: Attempt) => T | Promise<T>;
 
@@ -131,7 +135,7 @@ export const ABORTED: RequestResult = { failed: false, aborted: true };
  */
 export function resultOf(error: unknown, signal: AbortSignal | undefined, hadMostTime: boolean): RequestResult {
   if (signal?.aborted === true) return hadMostTime && isOutOfTime(signal) ? FAILED : ABORTED;
-  if (isOwnFault(error)) return ABORTED;
+  if (isOwnFault(error) || (error instanceof ReturnedFailure && error.status < 500)) return ABORTED;
   return isNotYet(error) ? ANSWERED : FAILED;
 }
 

@@ -1,6 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { readFlag } from '../../../base/core/callback-results.ts';
+import { checkBoolean, checkOptions } from '../../../base/core/options.ts';
 import type { Lease } from '../balancer.ts';
 import { checkFunction } from '../checks.ts';
 import { withView } from '../pick-view.ts';
@@ -20,11 +19,11 @@ export interface BackupsOptions<Context = void> extends GroupedOptions<Context> 
 }
 
 /**
- * Uses backup servers only while no other server can be picked, like `backup` in HAProxy. By default it picks the first
+ * Uses backup servers only while all other servers are down or drained, like `backup` in HAProxy. By default it picks the first
  * available backup, in the order in which they were added.
  *
- * A session that moved to a backup can stay there until it ends. Backups get no requests until all other servers are
- * down or full. With `waitWhenFull`, full is not enough. To spill over earlier, use `PriorityLevels`.
+ * A session that moved to a backup can stay there until it ends. While the other servers are only full, requests
+ * wait for them, unless `waitWhenFull` is false. To spill over while some are still up, use `PriorityLevels`.
  *
  * A pick costs the same as in the inner balancer.
  */
@@ -34,16 +33,17 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
     return 'Backups';
   }
 
+  /** Marks this as a layer that can follow the priorities of endpoints. @internal */
+  readonly ranksGroups = true;
   readonly #isBackup: (node: string) => boolean;
   readonly #all: boolean;
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: BackupsOptions<Context>) {
-    checkOptionKeys('Backups', options, 'make isBackup all waitWhenFull');
     const { make, isBackup, all = false } = checkOptions('options', options, 'an object with make and isBackup');
-    super(make, options.waitWhenFull);
+    super(make, options.waitWhenFull ?? true);
     this.#isBackup = checkFunction('isBackup', isBackup);
-    this.#all = readFlag(all);
+    this.#all = checkBoolean('all', all);
   }
 
   /**

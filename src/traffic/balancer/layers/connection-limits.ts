@@ -10,9 +10,10 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { checkClock } from '../../../base/core/system.ts';
 import type { WaitOptions } from '../../resilience/policy.ts';
 import { observeLease, type Balancer, type Lease } from '../balancer.ts';
-import { DOWN, EJECTED, FULL, type Reasons } from '../reasons.ts';
+import { EJECTED, FULL, MAINTENANCE, type Reasons } from '../reasons.ts';
 import { Layer, forbidInside, walkLayers } from './layer.ts';
-import { queues, ServerQueue, tagWithWaitKey } from './server-queue.ts';
+import { queues, ServerQueue } from './server-queue.ts';
+import { tagWithWaitKey } from './wait-keys.ts';
 
 /** Options of {@link ConnectionLimits}. */
 export interface ConnectionLimitsOptions {
@@ -31,8 +32,8 @@ export interface ConnectionLimitsOptions {
 }
 
 /**
- * Limits each server to `maxPerNode` concurrent requests. Every strategy skips full servers, including hashing. When
- * all servers are full, `acquire` waits, and `pick` throws.
+ * Limits each server to `maxPerNode` concurrent requests. Strategies skip full servers. When all servers are full,
+ * `acquire` waits, and `pick` throws. The same happens if the server of a request's session or hashed key is full.
  *
  * The layers around it have `acquire` too. To limit all servers together, or by priority, use `RequestScheduler`.
  *
@@ -150,7 +151,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
 
   /** Why this layer blocks a server. If the server is not full, a subclass's `allows` has blocked it. @internal */
   protected override ownReasonBit(node: string): Reasons {
-    return this.#fullNodes.has(node) ? FULL : DOWN;
+    return this.#fullNodes.has(node) ? FULL : MAINTENANCE;
   }
 
   protected override given(lease: Lease): Lease {

@@ -1,5 +1,4 @@
 import type { Balancer, NodeState } from '../balancer.ts';
-import { MAX_WEIGHT } from '../checks.ts';
 import { DOWN, DRAINED, EJECTED, FULL, isUp, MAINTENANCE, setReasons, STARTING } from '../reasons.ts';
 import type { Reasons, ServerState } from '../reasons.ts';
 import { effectiveState } from './effective-state.ts';
@@ -112,7 +111,7 @@ export class Group<Key, Context> {
   #weightOf(isIncluded: (reasons: Reasons) => boolean): number {
     let sum = 0;
     for (const { weight, reasons } of this.#servers.values()) if (isIncluded(reasons)) sum += weight;
-    return Math.min(sum, MAX_WEIGHT);
+    return sum;
   }
 
   /** A server's state after panic mode and all inner layers have been applied. */

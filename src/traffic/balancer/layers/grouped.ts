@@ -8,12 +8,13 @@ import { checkBoolean } from '../../../base/core/options.ts';
 import { hashKey32, type Key as HashKey } from '../../../base/hashing/key.ts';
 import { derive32 } from '../../../base/hashing/mix.ts';
 import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.ts';
-import { checkAvailable, checkFunction, checkNode, isEmpty } from '../checks.ts';
+import { checkFunction, checkNode, isEmpty } from '../checks.ts';
 import { withView, type PickView } from '../pick-view.ts';
-import { pendingReasons, useDerivedWeights, type ServerState } from '../reasons.ts';
+import { pendingReasons, type ServerState } from '../reasons.ts';
 import { Group } from './group.ts';
 import { isRescaling, LayerOrderError, walkLayers, type Layer } from './layer.ts';
-import { awaitedGroupOf, shareQueue, tagWithWaitKey } from './server-queue.ts';
+import { awaitedGroupOf, shareQueue } from './server-queue.ts';
+import { tagWithWaitKey, waitsForOneServer } from './wait-keys.ts';
 
 /**
  * The maximum number of groups that a layer chooses by weight or load for one request, since each choice is O(groups).
@@ -33,7 +34,8 @@ export interface GroupedOptions<Context> {
    * queues the request, and `pick` throws an `OverloadedError`. A hedge stays in the group too. A retry moves on to the
    * next group once it has tried all healthy servers of its own.
    *
-   * @defaultValue false: a full group overflows into the next group, as in nginx
+   * @defaultValue true for `Backups` and `PriorityLevels`, so that a standby gets nothing while the primary is healthy.
+   * False for `PreferLocal` and `TwoLevels`: a full group overflows into another one, as in nginx
    */
   readonly waitWhenFull?: boolean;
 }
@@ -82,14 +84,13 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   revision = 0;
   /** The restrictions on the pick in progress, such as servers to exclude. @internal */
   pickView: PickView | undefined;
-  #hasDerivedWeights = false;
   readonly #waitsWhenFull: boolean;
   /** The outermost strategy in `#sampleBalancer` that routes by a request's key, if any. */
   readonly #keyedStrategy: HasAffinity<Context> | undefined;
   /** The seed for the hash of a request's key. It differs between nested layers, so that they choose independently. */
   readonly #seed: number;
 
-  constructor(make: () => Balancer<Context>, waitWhenFull = false) {
+  constructor(make: () => Balancer<Context>, waitWhenFull: boolean) {
     this.#waitsWhenFull = checkBoolean('waitWhenFull', waitWhenFull);
     this.#balancerFactory = make;
     this.#sampleBalancer = this.#createBalancer();
@@ -236,15 +237,14 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     return [this.#sampleBalancer, ...Array.from(this.#groups.values(), ({ balancer }) => balancer)];
   }
 
+  /** A server's state before this layer is applied. @internal */
+  memberOf(node: string): ServerState | undefined {
+    return this.#groupOf.get(node)?.stateOf(node);
+  }
+
   /** A server's state after all inner layers have been applied. @internal */
   innerStateOf(node: string): ServerState | undefined {
     return this.#groupOf.get(node)?.innerStateOf(node);
-  }
-
-  /** Tells each group's strategy that a layer, such as slow start, computes the weights. @internal */
-  useDerivedWeights(): void {
-    this.#hasDerivedWeights = true;
-    for (const { balancer } of this.groups) useDerivedWeights(balancer);
   }
 
   /**
@@ -279,7 +279,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   setAvailable(node: string, available: boolean): void {
-    available = checkAvailable(available);
+    checkBoolean('available', available);
     const group = this.#groupOf.get(node);
     if (group?.setAvailable(node, available, pendingReasons(node))) this.changed(group);
   }
@@ -297,7 +297,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
       return this.pickView === undefined ? balancer.pick(context) : this.#pickWithView(balancer, context);
     } catch (error) {
       if (isQuorateError(error, 'no-node')) return undefined;
-      if (isQuorateError(error, 'overloaded')) return error;
+      // A request whose key belongs to a full server waits for that server, not for its group.
+      if (isQuorateError(error, 'overloaded') && !waitsForOneServer(error)) return error;
       throw error;
     }
   }
@@ -317,7 +318,6 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     const allowed = 'a function that returns a new balancer without servers';
     if (!isEmpty(balancer)) throw new InvalidOptionError('make', this.#balancerFactory, allowed);
     shareQueue(this, balancer);
-    if (this.#hasDerivedWeights) useDerivedWeights(balancer);
     for (const layer of walkLayers(balancer))
       if (layer instanceof Grouped) layer.slowStartFractionOf = (node) => this.slowStartFractionOf(node);
     return balancer;

@@ -2,11 +2,11 @@
  * A balancer layer that blocks unhealthy servers. When a server's health changes, it calls `tell`, the method of the
  * base class that re-evaluates `allows` and updates the inner balancer.
  */
-import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { ignoreRejection, readFlag } from '../../../base/core/callback-results.ts';
+import { checkBoolean, checkOptions } from '../../../base/core/options.ts';
+import { checkSync } from '../../../base/core/callback-results.ts';
 import type { HealthSource } from '../../health/health-source.ts';
 import type { Balancer } from '../balancer.ts';
-import { DOWN, STARTING, type Reasons } from '../reasons.ts';
+import { DOWN, MAINTENANCE, STARTING, type Reasons } from '../reasons.ts';
 import { Layer, walkLayers } from './layer.ts';
 import type { OutlierEjection } from './outlier-ejection.ts';
 
@@ -25,6 +25,8 @@ export interface HealthGateOptions {
 /**
  * Keeps requests away from unhealthy servers. Health comes from a `source` such as `HealthChecks`, or from your calls
  * to `setHealthy`. A server that you drained with `setAvailable` stays drained even when it is healthy.
+ *
+ * The gate adds its servers to the `HealthChecks` of its `source`, and removes them there too.
  *
  * Put it outside grouping layers such as `PriorityLevels`. To react to failed requests, use `OutlierEjection`.
  */
@@ -47,6 +49,11 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   aliasesOf: ((node: string) => readonly string[]) | undefined = undefined;
   /** For each unhealthy server, the names under which it was reported. */
   readonly #unhealthy = new Map<string, Set<string>>();
+  /** For each server, the function that ends the checks that this gate has asked for. */
+  readonly #releases = new Map<string, (() => void) | undefined>();
+  /** Renamed servers whose checks begin at the next pick, by when the program may have added them under another name. */
+  readonly #awaitingChecks = new Set<string>();
+  #isClosed = false;
   readonly #source: HealthSource | undefined;
   readonly #endsEjections: boolean;
   readonly #unsubscribe: readonly ((() => void) | undefined)[];
@@ -54,7 +61,6 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   /** @throws InvalidOptionError */
   constructor(inner: Balancer<Context>, options: HealthGateOptions = {}) {
     super(inner);
-    checkOptionKeys('HealthGate', options, 'source endsEjections');
     const { source, endsEjections = true } = checkOptions('options', options);
     this.#source = source;
     this.#endsEjections = checkBoolean('endsEjections', endsEjections);
@@ -69,9 +75,33 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     ];
   }
 
+  /** Adds a server, to the source's health checks too, or changes its weight. @throws InvalidOptionError */
+  override add(node: string, weight?: number): void {
+    const isNew = !this.has(node);
+    try {
+      super.add(node, weight);
+    } catch (error) {
+      if (isNew) this.remove(node);
+      throw error;
+    }
+  }
+
+  /** @internal */
+  override update(): void {
+    if (this.#awaitingChecks.size === 0) return;
+    for (const node of this.#awaitingChecks) {
+      this.#awaitingChecks.delete(node);
+      this.#startChecks(node, [...this.aliasesOf!(node).toReversed(), node]);
+    }
+  }
+
+  #startChecks(node: string, names: readonly string[]): void {
+    if (!this.#isClosed) this.#releases.set(node, this.#source?.retain?.(names));
+  }
+
   /** Marks a server as healthy or unhealthy. Ignored for unknown servers. */
   setHealthy(node: string, healthy: boolean): void {
-    const isHealthy = readFlag(healthy);
+    const isHealthy = checkBoolean('healthy', healthy);
     for (const server of this.#serversNamed(node)) {
       const names = this.#unhealthy.get(server) ?? new Set();
       const recovers = isHealthy && names.delete(node) && names.size === 0 && this.#unhealthy.delete(server);
@@ -104,6 +134,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
 
   /** Unsubscribes from the source. Each server keeps its last known health. Safe to call twice. */
   close(): void {
+    this.#isClosed = true;
     for (const unsubscribe of this.#unsubscribe) unsubscribe?.();
   }
 
@@ -117,11 +148,16 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   }
 
   protected override added(node: string): void {
-    if (ignoreRejection(this.#source?.isHealthy(node)) === false) this.#unhealthy.set(node, new Set([node]));
+    if (this.aliasesOf === undefined) this.#startChecks(node, [node]);
+    else this.#awaitingChecks.add(node);
+    if (checkSync('isHealthy', this.#source?.isHealthy(node)) === false) this.#unhealthy.set(node, new Set([node]));
   }
 
   protected override removed(node: string): void {
     this.#unhealthy.delete(node);
+    this.#awaitingChecks.delete(node);
+    this.#releases.get(node)?.();
+    this.#releases.delete(node);
   }
 
   protected override allows(node: string): boolean {
@@ -131,6 +167,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   /** @internal */
   protected override ownReasonBit(node: string): Reasons {
     const names = [...(this.#unhealthy.get(node) ?? [])];
+    if (names.length === 0) return MAINTENANCE; // a subclass's `allows` has blocked the server
     return names.some((name) => this.#source?.isStarting?.(name)) ? DOWN | STARTING : DOWN;
   }
 }

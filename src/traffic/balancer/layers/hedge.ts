@@ -3,9 +3,10 @@
  * wins.
  */
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { readFlag } from '../../../base/core/callback-results.ts';
 import { linkAbortToBody, watchTimeout } from '../../../base/waiting/index.ts';
+import { ReturnedFailure } from '../../resilience/http-answers.ts';
 import type { RetryBudget } from '../../resilience/retry-budget.ts';
 import { isSameEverywhere } from '../../resilience/verdict.ts';
 import type { Balancer, Lease } from '../balancer.ts';
@@ -22,6 +23,7 @@ import {
   type Send,
 } from './attempts.ts';
 import { OUTRUN_WHILE_HUNG, watchAttempt } from './hang-watch.ts';
+import { withReturnedFailures } from './returned-failures.ts';
 import type { CookieSessions } from './sessions/cookie-sessions.ts';
 
 /** Options of {@link hedged}. */
@@ -61,7 +63,7 @@ export interface HedgeOptions extends FailureRule {
  *
  * An attempt that loses to a hedge counts against its server only if several other requests hang there.
  *
- * @param send - sends the request to one server. It should reject if that server fails
+ * @param send - sends the request to one server. See {@link Send} for what counts as a failure
  * @throws the error of the last attempt, if all fail; NoNodeError if no server is available; the signal's reason if it
  * aborts; InvalidOptionError for an invalid option
  */
@@ -86,10 +88,13 @@ export async function hedged<Context, T>(
   checkOptions('options', options, 'an object with a delayMs');
   checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts isFailure signal clock');
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
+  if (options.idempotent !== true)
+    throw new InvalidOptionError('idempotent', options.idempotent, 'true, since a hedged request may run twice');
   const tracker = beginAttempts(balancer, context, send, options, 2);
-  const maxAttempts = readFlag(options.idempotent ?? true) ? Infinity : 1; // the tracker enforces `options.maxAttempts`
-  const hedge = new Hedge(tracker, { send, delayMs, maxAttempts, mayRetry: (error) => !isSameEverywhere(error) });
-  return hedge.run().catch((error: unknown) => tracker.rethrow(error));
+  // The tracker enforces `options.maxAttempts`.
+  const plan = { delayMs, maxAttempts: Infinity, mayRetry: (error: unknown) => !isSameEverywhere(error) };
+  const result = withReturnedFailures(send, (sendOrThrow) => new Hedge(tracker, { ...plan, send: sendOrThrow }).run());
+  return result.catch((error: unknown) => tracker.rethrow(error));
 }
 
 /** Options of a {@link Hedge}. */
@@ -165,6 +170,7 @@ export class Hedge<Context, T> {
       const seemsToHang = endWatch(false);
       const wasOutrun = this.#ended && rules.signal?.aborted !== true;
       if (wasOutrun) return lease.done(seemsToHang ? OUTRUN_WHILE_HUNG : ABORTED);
+      if (error instanceof ReturnedFailure) linkAbortToBody(error.response, controller, rules.signal);
       return this.#onAttemptError(lease, error, attempt === 1);
     }
     endWatch(true);

@@ -2,20 +2,12 @@
  * The base class of balancer layers. A layer wraps another balancer to add one feature, such as health checks or slow
  * start, by blocking servers or scaling their weights. Layers can be nested.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { warnOnce } from '../../../base/core/report.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkBoolean } from '../../../base/core/options.ts';
 import type { Balancer, Lease, NodeState } from '../balancer.ts';
-import { checkAvailable, checkEmpty, checkNode } from '../checks.ts';
+import { checkEmpty, checkNode } from '../checks.ts';
 import { withView, type PickView } from '../pick-view.ts';
-import {
-  DOWN,
-  isUp,
-  pendingReasons,
-  setReasons,
-  useDerivedWeights,
-  type Reasons,
-  type ServerState,
-} from '../reasons.ts';
+import { isUp, MAINTENANCE, pendingReasons, setReasons, type Reasons, type ServerState } from '../reasons.ts';
 import { effectiveState } from './effective-state.ts';
 import { shareQueue } from './server-queue.ts';
 
@@ -56,7 +48,11 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   pickView: PickView | undefined;
   /** Called after this layer has updated a server in the inner balancer. @internal */
   onInnerUpdated: (() => void) | undefined;
+  /** Incremented whenever a server is added or removed. @internal */
+  revision = 0;
   readonly #servers = new Map<string, LayerServer>();
+  /** The inner balancer's revision when its servers were last compared with this layer's. */
+  #checkedRevision: number | undefined;
 
   /**
    * @param inner - the balancer to wrap. It must be empty: add servers to the outermost layer
@@ -68,7 +64,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     shareQueue(this, inner);
   }
 
-  /** Whether this layer lets the server be picked. @defaultValue `true` */
+  /** Whether this layer lets the server be picked. Not even panic mode overrides it. @defaultValue `true` */
   protected allows(_node: string): boolean {
     return true;
   }
@@ -94,7 +90,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   /** The reason that this layer gives for a server that it does not allow. @internal */
   protected ownReasonBit(_node: string): Reasons {
-    return DOWN;
+    return MAINTENANCE;
   }
 
   /** Applies time-based changes that are due. Called before each pick. @internal */
@@ -152,28 +148,19 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     return server && { weight: server.weight, available: server.available };
   }
 
-  /**
-   * Incremented whenever a server is added or removed; undefined if the inner balancer does not track that.
-   *
-   * @internal
-   */
-  get revision(): number | undefined {
-    return (this.inner as Partial<Layer>).revision;
-  }
-
   /** The balancers that this layer wraps directly, for `walkLayers`. @internal */
   get inside(): readonly Balancer<Context>[] {
     return [this.inner];
   }
 
+  /** A server's state before this layer is applied. @internal */
+  memberOf(node: string): ServerState | undefined {
+    return this.#servers.get(node);
+  }
+
   /** A server's state after this layer and all inner layers have been applied. @internal */
   innerStateOf(node: string): ServerState | undefined {
     return effectiveState(this.inner, node) ?? this.#servers.get(node)?.inner;
-  }
-
-  /** Tells the inner strategy that a layer, such as slow start, computes the weights. @internal */
-  useDerivedWeights(): void {
-    useDerivedWeights(this.inner);
   }
 
   /** Runs `pick` with the restrictions of `pickView` applied to the inner balancer. @internal */
@@ -203,6 +190,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     }
     this.inner.add(node, weight);
     this.#servers.set(node, { weight, available: true, reasons: 0, inner: { weight, reasons: 0 } });
+    this.revision++;
     this.added(node);
     this.tell(node);
   }
@@ -210,13 +198,13 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   remove(node: string): boolean {
     if (!this.#servers.delete(node)) return false;
     this.inner.remove(node);
+    this.revision++;
     this.removed(node);
     return true;
   }
 
   setAvailable(node: string, available: boolean): void {
-    available = checkAvailable(available);
-    const reasons = available ? 0 : pendingReasons(node);
+    const reasons = checkBoolean('available', available) ? 0 : pendingReasons(node);
     const state = this.#servers.get(node);
     if (state === undefined || state.reasons === reasons) return;
     const before = state.reasons;
@@ -229,13 +217,17 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   pick(context: Context): Lease {
     this.update();
-    if (this.#servers.size === 0 && this.inner.nodes.length > 0)
-      warnOnce(
-        'inner',
-        'invalid-option',
-        () => 'servers were added to an inner balancer; add them to the outermost layer',
-      );
+    const { revision } = this.inner as Partial<Layer>;
+    if (revision !== this.#checkedRevision || this.#servers.size === 0) this.#checkInnerServers(revision);
     return this.given(this.#pickLastResort() ?? this.inner.pick(context));
+  }
+
+  /** Refuses servers that were added to the inner balancer, since this layer would have no effect on them. */
+  #checkInnerServers(revision: number | undefined): void {
+    const unknown = this.inner.nodes.find((node) => !this.#servers.has(node));
+    if (unknown !== undefined)
+      throw new InvalidOptionError('each server', unknown, 'added to the outermost layer, not to an inner balancer');
+    this.#checkedRevision = revision;
   }
 
   /**

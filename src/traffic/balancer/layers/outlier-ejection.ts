@@ -8,7 +8,7 @@ import { checkBoolean, checkOptions } from '../../../base/core/options.ts';
 import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/outlier-detector.ts';
 import { observeLease, type Balancer, type Lease } from '../balancer.ts';
 import { withView, type PickView } from '../pick-view.ts';
-import { DOWN, EJECTED, type Reasons } from '../reasons.ts';
+import { EJECTED, MAINTENANCE, type Reasons } from '../reasons.ts';
 import { isUsable } from './effective-state.ts';
 import { OUTRUN_WHILE_HUNG } from './hang-watch.ts';
 import { Layer, forbidInside, walkLayers } from './layer.ts';
@@ -40,19 +40,17 @@ interface Probation {
  * is at fault. It needs no health checks, and catches servers that pass checks but fail requests.
  * `OutlierDetectorOptions` sets when and for how long.
  *
- * By default about a tenth of the servers at most is ejected at a time, so that a shared failure, such as of a
- * database, does not eject them all. If half of them may fail together, raise `maxEjected` or add health checks. Put
- * `SlowStart` inside this layer.
+ * By default, ejections stop once half of the servers are ejected, so that a shared failure, such as of a database,
+ * does not eject them all. Put `SlowStart` inside this layer.
  *
  * A request that has no other server left gets an ejected one, unless `lastResort` is false. Five such successes in a
- * row end the ejection. So do passed `HealthChecks` of a `HealthGate`, unless you set `baseEjectionMs`: two for a first
+ * row end the ejection. So do passed `HealthChecks` of a `HealthGate`: two for a first
  * ejection, and twice as many for each further one.
  *
  * O(1) per request, O(servers) per interval. There is no timer: pending work is done at the next request.
  *
  * Background errors of up to 1 % eject no server. Beside servers that never fail, `successRate` ejects a server for 10
- * failures in 100 requests, or 31 in 1,000. If you set its `stdevFactor` or `minRequests`, you get Envoy's plain
- * formula, for which one failure can be enough.
+ * failures in 100 requests, or 31 in 1,000.
  *
  * @typeParam Context - the context of the inner balancer
  */
@@ -85,9 +83,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     this.outlierDetector = new OutlierDetector({
       ...detectorOptions,
       onEjection: (node, ...details) => {
-        const checksLeft =
-          options.baseEjectionMs === undefined ? 2 ** this.outlierDetector.multiplierOf(node) : Infinity;
-        this.#ejected.set(node, { successes: 0, checksLeft });
+        this.#ejected.set(node, { successes: 0, checksLeft: 2 ** this.outlierDetector.multiplierOf(node) });
         this.tell(node);
         options.onEjection?.(node, ...details);
       },
@@ -189,7 +185,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
 
   /** Why this layer blocks a server. If the server is not ejected, a subclass's `allows` has blocked it. @internal */
   protected override ownReasonBit(node: string): Reasons {
-    return this.#ejected.has(node) ? EJECTED : DOWN;
+    return this.#ejected.has(node) ? EJECTED : MAINTENANCE;
   }
 
   protected override given(lease: Lease): Lease {

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptions } from '../../../base/core/options.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import type { Lease } from '../balancer.ts';
 import { checkFunction, drawRandom } from '../checks.ts';
@@ -65,14 +65,9 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: PreferLocalOptions<Context>) {
-    checkOptionKeys(
-      'PreferLocal',
-      options,
-      'make zone zoneOf overprovisioning localShareOfClients random waitWhenFull',
-    );
     checkOptions('options', options, 'an object with make, zone and zoneOf');
     const { make, zone, zoneOf, overprovisioning, localShareOfClients = 0, random = systemRandom } = options;
-    super(make, options.waitWhenFull);
+    super(make, options.waitWhenFull ?? false);
     if (typeof zone !== 'string') throw new InvalidOptionError('zone', zone, 'a name');
     this.#zone = zone;
     this.#zoneOf = checkFunction('zoneOf', zoneOf);

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptions } from '../../../base/core/options.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import type { Lease } from '../balancer.ts';
 import { checkFunction, drawRandom } from '../checks.ts';
@@ -15,7 +15,7 @@ export interface PriorityLevelsOptions<Context = void> extends GroupedOptions<Co
    */
   readonly priorityOf: (node: string) => number;
   /**
-   * A level panics and uses all its servers when the fraction of its servers that are available is below this value,
+   * A level panics and also uses its unhealthy servers when the fraction of its servers that are healthy is below this value,
    * and all levels together cannot take the load. 0 disables panic.
    *
    * @defaultValue 0.5, as in Envoy: otherwise the remaining servers would get twice their load and fail too
@@ -35,7 +35,7 @@ export interface PriorityLevel {
   readonly available: number;
   /** The percentage of requests that the level gets, a whole number. */
   readonly load: number;
-  /** Whether the level is in panic mode, in which it also uses unavailable servers. */
+  /** Whether the level is in panic mode, in which it also uses unhealthy servers. */
   readonly panics: boolean;
 }
 
@@ -44,9 +44,9 @@ export interface PriorityLevel {
  * earlier ones have too few healthy servers. By default, the first level gets all requests while at least 1 / 1.4 of
  * its servers are available, and 70 % when half are; `priorityLoads` has the formula.
  *
- * When all levels together cannot take the load, a level that is less than half available **panics**: it uses all its
- * servers, since the health checks may be wrong. In panic, `setAvailable(node, false)` does not keep requests away.
- * Remove the server, or use weight 0, which keeps its sessions.
+ * When all levels together cannot take the load, a level that is less than half available **panics**: it uses its
+ * unhealthy servers too, since the health checks may be wrong. A server that has weight 0, or that you took out with
+ * `setAvailable`, causes no panic and is not used in one.
  *
  * Each level must be able to take the load of another. For a few spare servers, use `Backups`. Put `HealthGate` and
  * other health layers outside this one.
@@ -58,8 +58,8 @@ export interface PriorityLevel {
  *
  * With a hashing strategy, a request's key also chooses its level or zone, so keys move when load shifts.
  *
- * With `waitWhenFull`, a hedged request stays in its group too. A retry moves to the next group once it has tried all
- * healthy servers of its own.
+ * Unless `waitWhenFull` is false, a request waits for a level whose servers are full, and a hedged request stays in its
+ * level. A retry moves to the next level once it has tried all healthy servers of its own.
  */
 export class PriorityLevels<Context = void> extends Grouped<number, Context> {
   /** The class name as a literal, because minifiers rename classes. @internal */
@@ -67,6 +67,8 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     return 'PriorityLevels';
   }
 
+  /** Marks this as a layer that can follow the priorities of endpoints. @internal */
+  readonly ranksGroups = true;
   readonly #priorityOf: (node: string) => number;
   readonly #overprovisioning: number;
   readonly #panicThreshold: number;
@@ -79,10 +81,9 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: PriorityLevelsOptions<Context>) {
-    checkOptionKeys('PriorityLevels', options, 'make priorityOf overprovisioning panicThreshold random waitWhenFull');
     checkOptions('options', options, 'an object with make and priorityOf');
     const { make, priorityOf, overprovisioning, panicThreshold = 0.5, random = systemRandom } = options;
-    super(make, options.waitWhenFull);
+    super(make, options.waitWhenFull ?? true);
     this.#priorityOf = checkFunction('priorityOf', priorityOf);
     this.#overprovisioning = checkOverprovisioning(overprovisioning);
     this.#panicThreshold = checkNumber('panicThreshold', panicThreshold, { min: 0, max: 1, integer: false });

@@ -3,7 +3,7 @@
  * allow, and the rest spills over to the next level.
  */
 import { sum } from '../../../base/core/arithmetic.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 import type { Group } from './group.ts';
 
 /** Options of {@link priorityLoads}. */
@@ -36,7 +36,6 @@ export interface LoadDivision {
  * @throws InvalidOptionError
  */
 export function priorityLoads(healthShares: readonly number[], options: PriorityLoadsOptions = {}): readonly number[] {
-  checkOptionKeys('priorityLoads', options, 'overprovisioning');
   const overprovisioning = checkOverprovisioning(options.overprovisioning);
   healthShares.forEach((share, level) =>
     checkNumber(`healthShares[${level}]`, share, { min: 0, max: 1, integer: false }),

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { wasNotSent } from '../../../base/core/error-meaning.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { warnOnce } from '../../../base/core/report.ts';
-import { ignoreRejection, numberSource } from '../../../base/core/callback-results.ts';
+import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import { holdProcessUntil } from '../../../base/waiting/index.ts';
 import { canRepeat, isSafeToRepeat, mayHaveBeenDone, type RepeatRules } from '../../resilience/calls/repeating.ts';
@@ -10,6 +10,7 @@ import type { RetryBudget } from '../../resilience/retry-budget.ts';
 import type { Balancer } from '../balancer.ts';
 import type { HttpRequest } from '../keys/http-request.ts';
 import { createAttempt, beginAttempts, withContext, type CookieSend, type FailureRule, type Send } from './attempts.ts';
+import { withReturnedFailures } from './returned-failures.ts';
 import type { CookieSessions } from './sessions/cookie-sessions.ts';
 
 /** Options of {@link retrying}. */
@@ -81,7 +82,7 @@ const NOT_RETRIED_WARNING =
  *
  * In a custom retry loop, `pickExcept` picks a server that you have not tried.
  *
- * @param send - sends the request to one server. It should reject if that server fails
+ * @param send - sends the request to one server. See {@link Send} for what counts as a failure
  * @throws the error of the last attempt; NoNodeError if no server is available; the signal's reason if it aborts;
  * InvalidOptionError for an invalid option
  */
@@ -105,20 +106,23 @@ export async function retrying<Context, T>(
   const [context, send, options = {}] = withContext(args) as [Context, Send<T>, RetryOptions?];
   checkOptionKeys('retrying', checkOptions('options', options), OPTION_KEYS);
   const { onRetry } = options;
-  const random = numberSource('random', options.random, systemRandom);
+  const random = checkFunction('random', options.random ?? systemRandom);
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
   const maxBackoffMs = options.maxBackoffMs ?? Math.max(1000, backoffMs);
   checkNumber('maxBackoffMs', maxBackoffMs, { min: 0, integer: false });
   const tracker = beginAttempts(balancer, context, send, options, 3, (error) => mayHaveBeenDone(error, options));
   const { clock, signal } = tracker.rules;
-  const result = tracker.run({
-    send: (lease, attempt) => send(lease.node, createAttempt(lease, attempt, signal ?? new AbortController().signal)),
-    mayRetry: (error) => mayRetry(error, options),
-    backoffMs,
-    maxBackoffMs,
-    random,
-    onRetry,
-  });
+  const result = withReturnedFailures(send, (sendOrThrow) =>
+    tracker.run({
+      send: (lease, attempt) =>
+        sendOrThrow(lease.node, createAttempt(lease, attempt, signal ?? new AbortController().signal)),
+      mayRetry: (error) => mayRetry(error, options),
+      backoffMs,
+      maxBackoffMs,
+      random,
+      onRetry,
+    }),
+  );
   return holdProcessUntil(clock, result).catch((error: unknown) => tracker.rethrow(error));
 }
 

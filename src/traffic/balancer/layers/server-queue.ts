@@ -11,6 +11,7 @@ import { checkSignal, timerBackup } from '../../../base/waiting/index.ts';
 import type { WaitOptions } from '../../resilience/policy.ts';
 import { WaitingQueue } from '../../resilience/waiting-queue.ts';
 import type { Balancer } from '../balancer.ts';
+import { ANY_SERVER, awaitedGroups, waitKeys } from './wait-keys.ts';
 
 /**
  * How often queued requests retry their pick. Polling is needed because outlier ejections expire lazily during a pick,
@@ -35,36 +36,11 @@ export function shareQueue<Context>(layer: Balancer<Context>, inner: Balancer<Co
   layer.acquire = (context, options) => queue.acquire(() => layer.pick(context), options);
 }
 
-/** A wait key identifies the set of servers that a queued request can use. This key stands for all servers. */
-const ANY_SERVER = '';
-
-/** Maps an `overloaded` error to the wait key of the request that it rejected. */
-const waitKeys = /* @__PURE__ */ sharedWeakMap<object, string>('waitKeys');
-
-/** Maps an `overloaded` error to a server of the group for which the request waits. */
-const awaitedGroups = /* @__PURE__ */ new WeakMap<object, string>();
-
 let currentPick: QueuedPick | undefined;
 
 /** During the pick of a queued request, a server of the group for which it has been waiting. */
 export function awaitedGroupOf(): string | undefined {
   return currentPick?.groupOf;
-}
-
-/** Records which servers the request rejected by this `overloaded` error can use, and returns the error. */
-export function tagWithWaitKey(error: Error, { only, groupOf, except = [] }: UsableServers): Error {
-  if (groupOf !== undefined) awaitedGroups.set(error, groupOf);
-  const others = [...except].sort().join(' ');
-  waitKeys.set(error, only !== undefined ? `=${only}` : groupOf !== undefined ? `~${groupOf} ${others}` : others);
-  return error;
-}
-
-/** The servers that a request can use: `only` one, or all apart from `except`, which may be limited to one group. */
-interface UsableServers {
-  readonly only?: string;
-  /** A server that stands for its group. */
-  readonly groupOf?: string;
-  readonly except?: Iterable<string> | undefined;
 }
 
 interface QueuedPick {

@@ -2,8 +2,7 @@
  * A balancer layer that ramps up the weight of new and recovered servers. `factor` scales a server's weight, and
  * `Layer.tell` applies the result to the inner balancer.
  */
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { numberSource } from '../../../base/core/callback-results.ts';
+import { checkFunction, checkNumber, checkOptions } from '../../../base/core/options.ts';
 import { systemNow } from '../../../base/core/system.ts';
 import type { Balancer } from '../balancer.ts';
 import type { Grouped } from './grouped.ts';
@@ -38,14 +37,13 @@ export interface SlowStartOptions {
 }
 
 /** The advice in the error for a strategy that does not support slow start. */
-const REMEDY = 'use EarliestDeadlineFirst, SmoothWeightedRoundRobin, WeightedRandom or LeastConnections';
+const REMEDY = 'use a strategy such as PowerOfTwoChoices or RoundRobin';
 
 /**
  * For each value of `Balancer.weighting`, why such a strategy cannot be used with slow start. Wrapped in a function,
  * because bundlers cannot tree-shake top-level template strings.
  */
 const unsupportedReasons = () => ({
-  ignored: `it ignores weights; ${REMEDY}`,
   whole: `its weights must be whole numbers; ${REMEDY}`,
   placed: `each change of a weight would move keys to other servers; ${REMEDY}, or leave out SlowStart`,
 });
@@ -89,14 +87,12 @@ export class SlowStart<Context = void> extends Layer<Context> {
   constructor(inner: Balancer<Context>, options: SlowStartOptions = {}) {
     super(inner);
     checkSupportsSlowStart(inner);
-    checkOptionKeys('SlowStart', options, 'windowMs aggression minWeight now');
     checkOptions('options', options);
-    const { windowMs = 60_000, aggression = 1, minWeight = 0.1, now } = options;
+    const { windowMs = 60_000, aggression = 1, minWeight = 0.1, now = systemNow } = options;
     this.#windowMs = checkNumber('windowMs', windowMs, { min: 1, integer: false });
     this.#exponent = 1 / checkNumber('aggression', aggression, { min: 0.1, integer: false });
     this.#minWeight = checkNumber('minWeight', minWeight, { min: 0.01, max: 1, integer: false });
-    this.#now = numberSource('now', now, systemNow);
-    this.useDerivedWeights();
+    this.#now = checkFunction('now', now);
     for (const layer of walkLayers(inner))
       // A grouping layer counts a starting server as only a fraction of a healthy server, so it needs the factor.
       if ('slowStartFractionOf' in layer)

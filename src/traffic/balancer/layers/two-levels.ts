@@ -1,9 +1,10 @@
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptions } from '../../../base/core/options.ts';
 import { observeLease, NoNodeError, type Balancer, type Lease } from '../balancer.ts';
-import { checkEmpty, checkFunction } from '../checks.ts';
+import { checkEmpty, checkFunction, MAX_WEIGHT } from '../checks.ts';
 import { withView } from '../pick-view.ts';
-import { useDerivedWeights, type ServerState } from '../reasons.ts';
+import { DOWN, FULL, setReasons, type ServerState } from '../reasons.ts';
+import { effectiveState } from './effective-state.ts';
 import type { Group } from './group.ts';
 import { Grouped, isLease, MAX_CHOICES, type GroupedOptions, type GroupResult } from './grouped.ts';
 import { forbidInside, walkLayers } from './layer.ts';
@@ -56,10 +57,9 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: TwoLevelsOptions<Context>) {
-    checkOptionKeys('TwoLevels', options, 'make groups groupOf weightOf waitWhenFull');
     checkOptions('options', options, 'an object with make, groups and groupOf');
     const { make, groups, groupOf, weightOf } = options;
-    super(make, options.waitWhenFull);
+    super(make, options.waitWhenFull ?? false);
     checkEmpty('groups', groups, 'an empty balancer; groups are added to it for you');
     checkFunction('groupOf', groupOf);
     const reason =
@@ -68,7 +68,6 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     this.#groupBalancer = groups;
     // Strategies that hash a request's key have the weighting `placed`: their weights decide where keys are placed.
     this.#picksByKey = [...walkLayers(groups)].some(({ weighting }) => weighting === 'placed');
-    if (weightOf === undefined) useDerivedWeights(groups);
     shareQueue(this, groups);
     this.#groupOf = groupOf;
     this.#weightOf = weightOf;
@@ -110,11 +109,16 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     return this.#picksByKey ? this.#groupBalancer : undefined;
   }
 
-  /** A server of a group with weight 0 counts as having weight 0. @internal */
+  /** A server of a group with weight 0 counts as having weight 0, and a server of a full group as full. @internal */
   override innerStateOf(node: string): ServerState | undefined {
     const state = super.innerStateOf(node);
-    const isDrained = state !== undefined && this.#drainedGroups.has(this.groupOfNode(node)!);
-    return isDrained ? { weight: 0, reasons: state.reasons } : state;
+    if (state === undefined) return undefined;
+    const group = this.groupOfNode(node)!;
+    const groupReasons = effectiveState(this.#groupBalancer, group.key)?.reasons ?? 0;
+    return {
+      weight: this.#drainedGroups.has(group) ? 0 : state.weight,
+      reasons: state.reasons | (groupReasons & FULL),
+    };
   }
 
   /**
@@ -195,7 +199,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
         else this.#drainedGroups.delete(group);
         const weight = customWeight ?? (this.#picksByKey ? group.totalWeight : group.availableWeight);
         this.#groupBalancer.add(key, isDraining ? 0 : weight);
-        this.#groupBalancer.setAvailable(key, available > 0 || isDraining);
+        setReasons(this.#groupBalancer, key, available > 0 || isDraining ? 0 : DOWN);
       }
     }
     this.#staleGroups.clear();
@@ -203,7 +207,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
 
   #customWeight(group: string): number | undefined {
     const weight = this.#weightOf?.(group);
-    const range = { min: 0, max: Number.MAX_VALUE, integer: false };
+    const range = { min: 0, max: MAX_WEIGHT, integer: false };
     return weight === undefined ? undefined : checkNumber(`weight of ${group}`, weight, range);
   }
 }

@@ -43,7 +43,7 @@ import { Upgrade } from './upgrade.ts';
 const NAME = 'this reverse proxy';
 const OPTION_KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage
   requestHeaders responseHeaders connectTimeoutMs idleTimeoutMs maxHeaderBytes ignoreClientAbort` as const;
-const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable waitWhenFull';
+const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable';
 const UNUSED_TLS =
   'the option tls of reverseProxy has no effect, so requests are sent unencrypted; give the servers as https:// URLs';
 

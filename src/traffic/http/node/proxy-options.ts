@@ -9,7 +9,7 @@ import type { HeaderChanges } from './fields.ts';
 /** The cookie that the proxy sets to keep a client on one server, with its attributes and lifetime. */
 export interface StickyCookie extends Pick<
   CookieSessionsOptions,
-  'maxIdleMs' | 'maxLifeMs' | 'path' | 'domain' | 'secure' | 'sameSite' | 'whenUnavailable' | 'waitWhenFull'
+  'maxIdleMs' | 'maxLifeMs' | 'path' | 'domain' | 'secure' | 'sameSite' | 'whenUnavailable'
 > {
   /** The name of the cookie. */
   readonly cookie: string;

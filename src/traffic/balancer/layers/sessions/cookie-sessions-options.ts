@@ -45,19 +45,12 @@ export interface CookieSessionsOptions {
    */
   readonly idOf?: (node: string) => string;
   /**
-   * What happens when the server of a session is down or full: the session moves to another one, or a
+   * What happens when the server of a session is down: the session moves to another one, or a
    * `SessionUnavailableError` is thrown. If the server was removed, the session always moves.
    *
    * @defaultValue `'another'`, like HAProxy's `option redispatch`
    */
   readonly whenUnavailable?: WhenUnavailable;
-  /**
-   * Whether a request waits for its session's server while a `ConnectionLimits` has that server at its limit, as in
-   * HAProxy. `acquire` then queues the request, and `pick` throws an `OverloadedError`.
-   *
-   * @defaultValue false: a full server counts as unavailable
-   */
-  readonly waitWhenFull?: boolean;
   /**
    * Whether the cookie is removed before the request goes to the server. Mode `insert` only.
    *
@@ -99,7 +92,7 @@ export interface CookieSessionsOptions {
 }
 
 const OPTION_KEYS = `name mode signer maxIdleMs maxLifeMs idOf whenUnavailable indirect preserve path domain secure httpOnly
-  sameSite wall waitWhenFull`;
+  sameSite wall`;
 
 const INSERT_ONLY = [
   ...(['maxIdleMs', 'maxLifeMs', 'indirect', 'preserve'] as const),

@@ -1,6 +1,5 @@
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
-import { checkList } from '../../../../base/core/options.ts';
-import { numberSource, readFlag } from '../../../../base/core/callback-results.ts';
+import { checkBoolean, checkList } from '../../../../base/core/options.ts';
 import { systemClock } from '../../../../base/core/system.ts';
 import { checkSignal } from '../../../../base/waiting/index.ts';
 import type { WaitOptions } from '../../../resilience/policy.ts';
@@ -42,7 +41,7 @@ export interface CookieSessionsStatus {
   readonly kept: number;
   /** Requests without a valid session. */
   readonly started: number;
-  /** Requests that went to another server, because their session's server was down or full. */
+  /** Requests that went to another server, because their session's server was down. */
   readonly moved: number;
   /** Cookies of sessions that had expired. */
   readonly expired: number;
@@ -74,9 +73,11 @@ const MAX_COOKIES = 8;
  *
  * `const { node, done, forward, respond } = sessions.pick(request)`, or `retrying(sessions, request, ...)`.
  *
- * If a session's server is down or full, the session moves. In mode `insert`, it does not move back. Weight 0 drains a
+ * If a session's server is down, the session moves. In mode `insert`, it does not move back. Weight 0 drains a
  * server: it keeps its sessions and gets no new ones (as in HAProxy). Without a signer, clients can choose their
  * server. A signed cookie does not prove who sends it.
+ *
+ * If the server is only full, `acquire` waits for it, and `pick` throws an `OverloadedError`.
  *
  * If clients have no cookies, use `SessionTable`. If sessions may move when servers change, use `ConsistentHashing`
  * with `cookieKey`.
@@ -85,7 +86,7 @@ const MAX_COOKIES = 8;
  *
  * - In panic mode, cookie and table sessions stay on their servers for as long as no server is healthy.
  * - Mode `prefix` strips the text before a cookie's first `~` if that text looks like a prefix.
- * - With `waitWhenFull` and a `maxPerNode` below five, add health checks: timeouts of queued requests do not eject a
+ * - With a `maxPerNode` below five, add health checks: timeouts of queued requests do not eject a
  *   server that hangs.
  *
  * @typeParam Context - the context of the balancer
@@ -97,7 +98,6 @@ export class CookieSessions<Context = void> {
   readonly #name: string;
   readonly #mode: CookieMode;
   readonly #throwsIfUnavailable: boolean;
-  readonly #waitsWhenFull: boolean;
   readonly #indirect: boolean;
   readonly #preserve: boolean;
   readonly #maxIdleMs: number;
@@ -121,13 +121,12 @@ export class CookieSessions<Context = void> {
     this.#name = name;
     this.#mode = mode;
     this.#throwsIfUnavailable = options.whenUnavailable === 'refuse';
-    this.#waitsWhenFull = readFlag(options.waitWhenFull);
-    this.#indirect = readFlag(options.indirect ?? true);
-    this.#preserve = readFlag(options.preserve);
+    this.#indirect = checkBoolean('indirect', options.indirect ?? true);
+    this.#preserve = checkBoolean('preserve', options.preserve ?? false);
     this.#maxIdleMs = maxIdleMs;
     this.#maxLifeMs = maxLifeMs;
     this.#attributes = mode === 'insert' ? cookieAttributes(options) : '';
-    this.#wall = numberSource('wall', options.wall, () => systemClock.wall());
+    this.#wall = checkFunction('wall', options.wall ?? (() => systemClock.wall()));
     this.#ids = new ServerIdMap(balancer, checkFunction('idOf', options.idOf ?? nameAsId));
     const hasTimestamps = maxIdleMs < Infinity || maxLifeMs < Infinity;
     this.#tokens = new CookieTokens(`quorate ${mode} ${name}`, hasTimestamps, signer);
@@ -149,7 +148,8 @@ export class CookieSessions<Context = void> {
    * @param context - a request with its `headers`, or the context that the inner balancer needs
    * @param cookies - the request's `Cookie` header, which may be malformed; null if there is none. Default: the
    * `Cookie` header in `context.headers`
-   * @throws NoNodeError, SessionUnavailableError; InvalidOptionError if `idOf` returns an invalid or duplicate id, or
+   * @throws NoNodeError, SessionUnavailableError; OverloadedError if the session's server is full;
+   * InvalidOptionError if `idOf` returns an invalid or duplicate id, or
    * `cookies` is not a string
    */
   pick(context: Context, cookies?: string | null): CookiePick;
@@ -159,14 +159,14 @@ export class CookieSessions<Context = void> {
     return this.#toCookiePick(parsed, this.#pickSticky(parsed.session) ?? this.#balancer.pick(context as Context));
   }
 
-  /** Like {@link CookieSessions.pick}, but waits while all servers are full, if the inner balancer has a queue. */
+  /** Like {@link CookieSessions.pick}, but waits while the session's server or all servers are full, if the inner balancer has a queue. */
   async acquire(context: Context | Pick<HttpRequest, 'headers'>, options?: WaitOptions): Promise<CookiePick> {
     checkSignal(options?.signal);
     const queue = queues.get(this);
     queue?.checkOpen();
     const parsed = this.#parseRequest(context);
     const balancer = this.#balancer;
-    if (queue !== undefined && this.#waitsWhenFull) {
+    if (queue !== undefined) {
       const pick = (): Lease => this.#pickSticky(parsed.session) ?? balancer.pick(context as Context);
       return this.#toCookiePick(parsed, this.#pickDraining(parsed.session) ?? (await queue.acquire(pick, options)));
     }
@@ -245,7 +245,7 @@ export class CookieSessions<Context = void> {
   #pickSticky(session: ResolvedSession | undefined): Lease | undefined {
     if (session === undefined) return undefined;
     const lease = this.#balancer.pickNode(session.node);
-    if (lease === undefined && this.#waitsWhenFull) throwIfFull(this.#balancer, session.node, this.pickView);
+    if (lease === undefined) throwIfFull(this.#balancer, session.node, this.pickView);
     if (lease === undefined && this.#throwsIfUnavailable && hasNode(this.#balancer, session.node))
       throw new SessionUnavailableError(session.node);
     return lease ?? pickInPanic(this.#balancer, session.node, this.pickView);

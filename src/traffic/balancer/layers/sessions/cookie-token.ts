@@ -3,7 +3,7 @@
  * carry timestamps and a signature.
  */
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
-import { warnOnce } from '../../../../base/core/report.ts';
+import { checkBoolean } from '../../../../base/core/options.ts';
 import { ignoreRejection } from '../../../../base/core/callback-results.ts';
 import type { Balancer } from '../../balancer.ts';
 import { hasNode } from '../../checks.ts';
@@ -66,13 +66,18 @@ export class CookieTokens {
     throw new InvalidOptionError('signer', this.#signer, allowed);
   }
 
-  /** Parses and verifies a token. Returns undefined if it is malformed or has a bad signature. Never throws. */
+  /**
+   * Parses and verifies a token. Returns undefined if it is malformed or has a bad signature.
+   *
+   * @throws InvalidOptionError if the signer's `verify` returns no boolean
+   */
   parse(text: string): CookieToken | undefined {
     const match = this.#match(text);
     if (match === null) return undefined;
     const [, signed = '', id = '', lastUsed, began, signature = ''] = match;
-    if (this.#signer !== undefined && !isVerified(this.#signer.verify(this.#signingInput(signed), signature)))
-      return undefined;
+    const isVerified = this.#signer === undefined || this.#signer.verify(this.#signingInput(signed), signature);
+    // A promise or an error message would be truthy, and so accept a forged cookie.
+    if (!checkBoolean('the result of verify', ignoreRejection(isVerified))) return undefined;
     return { id, lastUsed: this.#parseTimestamp(lastUsed), began: this.#parseTimestamp(began) };
   }
 
@@ -92,20 +97,6 @@ export class CookieTokens {
   #parseTimestamp(text = ''): number {
     return this.#hasTimestamps ? parseInt(text, 36) : 0;
   }
-}
-
-/**
- * Interprets the result of `verify`. Some libraries return the verified string on success. A promise or other object is
- * rejected, since it may represent a failure.
- */
-function isVerified(result: unknown): boolean {
-  if (typeof result === 'boolean') return result;
-  warnOnce(
-    'verify',
-    'invalid-option',
-    () => `the result of verify is of type ${typeof result}; it must be true or false`,
-  );
-  return typeof ignoreRejection(result) !== 'object' && Boolean(result);
 }
 
 /** Whether a string is valid as a server id or signature in a token. */

@@ -1,7 +1,7 @@
 import { LinkedMap } from '../../../../base/collections/linked-map.ts';
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
-import { checkSync, numberSource } from '../../../../base/core/callback-results.ts';
+import { checkBoolean, checkNumber, checkOptions } from '../../../../base/core/options.ts';
+import { checkSync } from '../../../../base/core/callback-results.ts';
 import { systemNow } from '../../../../base/core/system.ts';
 import { hashKey32 } from '../../../../base/hashing/key.ts';
 import { observeLease, type Balancer, type Lease, type RequestResult } from '../../balancer.ts';
@@ -43,19 +43,12 @@ export interface SessionTableOptions<Context> {
    */
   readonly maxSessions?: number;
   /**
-   * What happens when the server of a session is down or full: the session moves to another one, or a
+   * What happens when the server of a session is down: the session moves to another one, or a
    * `SessionUnavailableError` is thrown. If the server was removed, the session always moves.
    *
    * @defaultValue `'another'`, like HAProxy's `option redispatch`
    */
   readonly whenUnavailable?: WhenUnavailable;
-  /**
-   * Whether a request waits for its session's server while a `ConnectionLimits` has that server at its limit, as in
-   * HAProxy. `acquire` then queues the request, and `pick` throws an `OverloadedError`.
-   *
-   * @defaultValue false: a full server counts as unavailable
-   */
-  readonly waitWhenFull?: boolean;
   /** Returns the time of a monotonic clock, in milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
 }
@@ -107,9 +100,11 @@ const MAX_EXPIRED_PER_PICK = 2;
 /**
  * Remembers the server of each key, like a stick table in HAProxy. The inner balancer picks the server for a new key.
  *
- * If a session's server is down or full, the session moves, and stays on the new server after the old one recovers. It
+ * If a session's server is down, the session moves, and stays on the new server after the old one recovers. It
  * moves back if its first request on the new server fails. Weight 0 drains a server: it keeps its sessions and gets no
  * new ones. A session also moves to the server on which a retry or a hedged request succeeds.
+ *
+ * If the server is only full, `acquire` waits for it, and `pick` throws an `OverloadedError`.
  *
  * The table is local to this process. With several balancers, use `CookieSessions`, or `ConsistentHashing` with a key.
  *
@@ -142,7 +137,6 @@ export class SessionTable<Context> extends Layer<Context> {
   readonly #keepWhileOpen: boolean;
   readonly #maxSessions: number;
   readonly #throwsIfUnavailable: boolean;
-  readonly #waitsWhenFull: boolean;
   readonly #now: () => number;
   /** The sessions that can expire, least recently used first. */
   readonly #sessions = new LinkedMap<string, StickySession>();
@@ -157,23 +151,21 @@ export class SessionTable<Context> extends Layer<Context> {
     super(inner);
     const reason = 'the inner table would never be used; use one table, with a key made of both';
     forbidInside(SessionTable, inner, SessionTable, reason);
-    checkOptionKeys('SessionTable', options, 'key idleMs keepWhileOpen maxSessions whenUnavailable waitWhenFull now');
     checkOptions('options', options);
-    const { key, idleMs = 1_800_000, maxSessions = 100_000, whenUnavailable = 'another', now } = options;
+    const { key, idleMs = 1_800_000, maxSessions = 100_000, whenUnavailable = 'another', now = systemNow } = options;
     const { keepWhileOpen = false } = options;
     this.#key = checkFunction('key', key, 'a function that returns the key of a request');
     this.#idleMs = checkNumber('idleMs', idleMs, { min: 1, integer: false });
     this.#maxSessions = checkNumber('maxSessions', maxSessions, { min: 1 });
     this.#keepWhileOpen = checkBoolean('keepWhileOpen', keepWhileOpen);
     this.#throwsIfUnavailable = checkWhenUnavailable(whenUnavailable) === 'refuse';
-    this.#waitsWhenFull = checkBoolean('waitWhenFull', options.waitWhenFull ?? false);
-    this.#now = numberSource('now', now, systemNow);
+    this.#now = checkFunction('now', now);
   }
 
   /**
    * Picks the session's server, or starts a new session.
    *
-   * @throws NoNodeError, SessionUnavailableError
+   * @throws NoNodeError, SessionUnavailableError; OverloadedError if the session's server is full
    */
   override pick(context: Context): Lease {
     const now = this.#now();
@@ -287,7 +279,7 @@ export class SessionTable<Context> extends Layer<Context> {
   readonly #pickSticky = (session: StickySession): Lease | undefined => {
     const { node } = session;
     const lease = super.pickNode(node);
-    if (lease === undefined && this.#waitsWhenFull) throwIfFull(this, node, this.pickView);
+    if (lease === undefined) throwIfFull(this, node, this.pickView);
     if (lease !== undefined) session.moveToken = undefined;
     else if (this.#throwsIfUnavailable && this.has(node) && !(this.movesOnlyIfDown && session.isNew))
       throw new SessionUnavailableError(node);

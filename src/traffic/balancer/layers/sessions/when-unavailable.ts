@@ -1,17 +1,17 @@
-import { InvalidOptionError, OverloadedError, QuorateError } from '../../../../base/core/errors.ts';
+import { InvalidOptionError, QuorateError } from '../../../../base/core/errors.ts';
 import type { Balancer, Lease } from '../../balancer.ts';
 import { withView, type PickView } from '../../pick-view.ts';
 import { FULL } from '../../reasons.ts';
 import { effectiveState } from '../effective-state.ts';
 import { walkLayers } from '../layer.ts';
 import type { PriorityLevels } from '../priority-levels.ts';
-import { tagWithWaitKey } from '../server-queue.ts';
+import { serverFullError } from '../wait-keys.ts';
 
-/** What happens to a session whose server is down or full. */
+/** What happens to a session whose server is down. */
 export type WhenUnavailable = 'another' | 'refuse';
 
 /**
- * The server of a session is down or full, and `whenUnavailable` is `'refuse'`. Code
+ * The server of a session is down, and `whenUnavailable` is `'refuse'`. Code
  * `session-unavailable`, outcome `failed`: nothing was sent.
  */
 export class SessionUnavailableError extends QuorateError {
@@ -26,7 +26,7 @@ export class SessionUnavailableError extends QuorateError {
   readonly node: string;
 
   constructor(node: string) {
-    super('session-unavailable', `the server of this session, ${node}, is down or full`);
+    super('session-unavailable', `the server of this session, ${node}, is down`);
     this.node = node;
   }
 }
@@ -42,10 +42,8 @@ export function checkWhenUnavailable(value: WhenUnavailable): WhenUnavailable {
  * the request until that server is free. @throws OverloadedError
  */
 export function throwIfFull(balancer: object, node: string, view: PickView | undefined): void {
-  if (effectiveState(balancer, node)?.reasons !== FULL || view?.excluded.has(node)) return;
-  throw tagWithWaitKey(new OverloadedError(`the server of this session, ${node},`, 'concurrent requests'), {
-    only: node,
-  });
+  if (effectiveState(balancer, node)?.reasons === FULL && !view?.excluded.has(node))
+    throw serverFullError('session', node);
 }
 
 /**

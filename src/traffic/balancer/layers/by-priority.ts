@@ -1,18 +1,19 @@
-import type { Balancer, Lease } from '../balancer/balancer.ts';
-import type { Group } from '../balancer/layers/group.ts';
-import { Grouped, isLease } from '../balancer/layers/grouped.ts';
+import type { Balancer, Lease } from '../balancer.ts';
+import type { Group } from './group.ts';
+import { Grouped, isLease } from './grouped.ts';
 
 /**
  * A balancer that groups servers by priority, and prefers the lowest number. It uses a level only if all preferred
  * levels have no usable server, as SRV records require (RFC 2782).
  */
 export class ByPriority<Context> extends Grouped<number, Context> {
-  readonly #priorityOf: (node: string) => number;
+  readonly ranksGroups = true;
+  /** The priority of each server; 0 if it is missing. A change applies when the server is added again. */
+  priorities: ReadonlyMap<string, number> = new Map();
   #levels: Group<number, Context>[] | undefined;
 
-  constructor(createBalancer: () => Balancer<Context>, priorityOf: (node: string) => number) {
-    super(createBalancer);
-    this.#priorityOf = priorityOf;
+  constructor(createBalancer: () => Balancer<Context>) {
+    super(createBalancer, true);
   }
 
   pick(context: Context): Lease {
@@ -22,7 +23,7 @@ export class ByPriority<Context> extends Grouped<number, Context> {
   }
 
   protected keyOf(node: string): number {
-    return this.#priorityOf(node);
+    return this.priorities.get(node) ?? 0;
   }
 
   /** Discards the cached order of the levels after a group has changed. */
