@@ -55,6 +55,7 @@ export {
   type Nodes,
   type NodesLike,
   type PeakEwmaOptions,
+  type PickView,
   type PowerOfTwoChoicesOptions,
   type RandomOptions,
   type ReportedWeightsOptions,

@@ -6,7 +6,15 @@
 export { AgentWeights, parseAgentReport, type AgentReport } from '../traffic/balancer/agent-weights.ts';
 export { deterministicAperture, type ApertureOptions } from '../traffic/balancer/aperture.ts';
 export { NoNodeError } from '../traffic/balancer/balancer.ts';
-export type { Balancer, Lease, Nodes, NodesLike, NodeState, RequestResult } from '../traffic/balancer/balancer.ts';
+export type {
+  Balancer,
+  Lease,
+  Nodes,
+  NodesLike,
+  NodeState,
+  PickView,
+  RequestResult,
+} from '../traffic/balancer/balancer.ts';
 export type { WaitOptions } from '../traffic/resilience/policy.ts';
 export { EarliestDeadlineFirst } from '../traffic/balancer/earliest-deadline-first.ts';
 export type { EarliestDeadlineFirstOptions } from '../traffic/balancer/earliest-deadline-first.ts';

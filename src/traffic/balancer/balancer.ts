@@ -40,19 +40,23 @@ export interface Balancer<Context = void> {
   /**
    * Takes a server out of service, or puts it back. It keeps its weight, and gets no requests while it is out, not even
    * in panic mode. Unknown servers are ignored. To report a server's health, use `HealthGate`.
+   *
+   * @param reasons - set by an enclosing layer, for example for a server that is only full. A wrapper or subclass must
+   * pass it on unchanged
    */
-  setAvailable(node: string, available: boolean): void;
+  setAvailable(node: string, available: boolean, reasons?: number): void;
   /**
    * Chooses a server for a request. Reading the state of the balancer does not affect later picks; calls of `pick` and
    * `done` do.
    *
+   * @param view - set by retries and enclosing layers. A wrapper or subclass should pass it on unchanged
    * @throws NoNodeError when all servers are down or have weight 0
    */
-  pick(context: Context): Lease;
+  pick(context: Context, view?: PickView): Lease;
   /**
    * Picks the given server if it is available, even with weight 0, so that a draining server keeps its sessions. O(1).
    */
-  pickNode(node: string): Lease | undefined;
+  pickNode(node: string, view?: PickView): Lease | undefined;
   /**
    * The weight and availability last set for a server; undefined for an unknown server. O(1). Without this optional
    * method, `replaceNodes` cannot restore weights after an error.
@@ -63,6 +67,22 @@ export interface Balancer<Context = void> {
    * Retries and hedges use it.
    */
   acquire?(context: Context, options?: WaitOptions): Promise<Lease>;
+}
+
+/** The restrictions of one request. They apply to a single pick, and do not change any server's state. */
+export interface PickView {
+  /** The servers that the request must not get, usually because it has tried them. */
+  readonly excluded: ReadonlySet<string>;
+  /** Whether the request has had an attempt before. A sticky session then moves only if this attempt succeeds. @internal */
+  readonly isRetry?: boolean;
+  /** The servers that earlier attempts of the request did not reach. @internal */
+  readonly unreachable?: ReadonlySet<string>;
+  /** Whether the request may get an ejected server if no other is left. Default: true. @internal */
+  readonly allowsLastResort?: boolean;
+  /** The ejected server that `OutlierEjection` has chosen as the last resort. @internal */
+  readonly lastResort?: string | undefined;
+  /** For a queued request, a server of the group for which it has been waiting. @internal */
+  readonly awaitedGroupOf?: string;
 }
 
 /** The weight and availability of a server in a balancer. */

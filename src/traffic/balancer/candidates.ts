@@ -3,23 +3,12 @@
  * request excludes it. Such servers stay in the strategy's schedule. The strategy makes its usual choice, and considers
  * the other servers only if the chosen server cannot be picked.
  */
-import { NoNodeError } from './balancer.ts';
+import type { PickView } from './balancer.ts';
 import type { Member } from './members.ts';
-import type { TakesView } from './pick-view.ts';
 
-/**
- * Whether the current request may use this server. `reasons` is a bit mask of the reasons why the server is
- * unavailable, and `pickView` holds the restrictions of the current request.
- */
-export function canPick({ pickView }: TakesView, member: Member): boolean {
-  return member.reasons === 0 && !pickView?.excluded.has(member.node);
-}
-
-/** The servers that the current request may get. O(servers). @throws NoNodeError if there are none */
-export function candidatesOf<M extends Member>(strategy: TakesView & { size: number }, active: readonly M[]): M[] {
-  const candidates = active.filter((member) => canPick(strategy, member));
-  if (candidates.length === 0) throw new NoNodeError(strategy.size);
-  return candidates;
+/** Whether a request with these restrictions may use the server. */
+export function canPick(member: Member, view: PickView | undefined): boolean {
+  return member.reasons === 0 && !view?.excluded.has(member.node);
 }
 
 /**

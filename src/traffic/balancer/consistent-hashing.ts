@@ -4,11 +4,11 @@ import type { ConsistentHash, WeightedNode } from '../../base/hashing/consistent
 import type { Key, KeyLike } from '../../base/hashing/key.ts';
 import { HashRing } from '../../base/hashing/ring.ts';
 import { canPick } from './candidates.ts';
-import { NoNodeError, observeLease, type Balancer, type Lease, type NodesLike } from './balancer.ts';
+import { NoNodeError, observeLease, type Balancer, type Lease, type NodesLike, type PickView } from './balancer.ts';
 import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.ts';
 import { serverFullError } from './layers/wait-keys.ts';
 import { UncountedMembers, type UncountedMember } from './members.ts';
-import { withBuiltInView } from './pick-view.ts';
+import { pickWithView } from './pick-view.ts';
 import { FULL, setReasons, type ServerState } from './reasons.ts';
 import { RoundRobin } from './round-robin.ts';
 
@@ -135,8 +135,8 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   }
 
   /** {@inheritDoc Balancer.setAvailable} */
-  override setAvailable(node: string, available: boolean): void {
-    super.setAvailable(node, available);
+  override setAvailable(node: string, available: boolean, reasons?: number): void {
+    super.setAvailable(node, available, reasons);
     const member = this.memberOf(node);
     if (member !== undefined) this.#syncFallback(member);
   }
@@ -147,29 +147,29 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
    * @throws NoNodeError if no server is available; OverloadedError if the key must wait for a full server, or all
    * available servers have `maxInFlight` requests
    */
-  pick(context: Context): Lease {
+  pick(context: Context, view?: PickView): Lease {
     const key = this.affinityKeyOf(context);
     const active = this.active();
-    if (this.#epsilon !== undefined) this.#bound = this.#boundOf(active, this.#epsilon);
-    const preferred = key.length === 0 ? undefined : this.#acceptingMember(this.#hash.get(key));
-    return preferred === undefined ? this.#pickOther(context, key, active) : this.#trackLease(preferred);
+    if (this.#epsilon !== undefined) this.#bound = this.#boundOf(active, this.#epsilon, view);
+    const preferred = key.length === 0 ? undefined : this.#acceptingMember(this.#hash.get(key), view);
+    return preferred === undefined ? this.#pickOther(context, key, active, view) : this.#trackLease(preferred);
   }
 
   /** Picks a server for a request that has no key, or whose preferred server cannot take it. */
-  #pickOther(context: Context, key: Key, active: readonly UncountedMember[]): Lease {
-    if (!active.some((member) => this.#isUsable(member))) {
-      if (!active.some((member) => canPick(this, member))) throw new NoNodeError(this.size);
+  #pickOther(context: Context, key: Key, active: readonly UncountedMember[], view: PickView | undefined): Lease {
+    if (!active.some((member) => this.#isUsable(member, view))) {
+      if (!active.some((member) => canPick(member, view))) throw new NoNodeError(this.size);
       throw new OverloadedError('every available server', this.#maxInFlight);
     }
-    const member = key.length === 0 ? undefined : this.#findPreferred(key);
+    const member = key.length === 0 ? undefined : this.#findPreferred(key, view);
     if (member !== undefined) return this.#trackLease(member);
-    const lease = withBuiltInView(this.#fallback, this.pickView, () => this.#fallback.pick(context));
+    const lease = pickWithView(this.#fallback, context, view);
     return this.#trackLease(this.memberOf(lease.node)!, lease);
   }
 
   /** {@inheritDoc Balancer.pickNode} */
-  override pickNode(node: string): Lease | undefined {
-    const lease = super.pickNode(node);
+  override pickNode(node: string, view?: PickView): Lease | undefined {
+    const lease = super.pickNode(node, view);
     const member = this.memberOf(node)!;
     return lease && this.#isFree(member) ? this.#trackLease(member) : undefined;
   }
@@ -209,13 +209,13 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   }
 
   /** The key's next preferred server that can take a request. */
-  #findPreferred(key: Key): UncountedMember | undefined {
+  #findPreferred(key: Key, view: PickView | undefined): UncountedMember | undefined {
     // Fetch the key's preference list in doubling lengths. Each list starts with the previous one, so only the new
     // servers need checking.
     for (let seen = 1, count = 2; ; seen = count, count *= 2) {
       const preferred = this.#hash.getN(key, count);
       for (let i = seen; i < preferred.length; i++) {
-        const next = this.#acceptingMember(preferred[i]);
+        const next = this.#acceptingMember(preferred[i], view);
         if (next !== undefined) return next;
       }
       if (preferred.length < count) return undefined;
@@ -227,28 +227,27 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
    *
    * @throws OverloadedError if the key must wait for the server
    */
-  #acceptingMember(node = ''): UncountedMember | undefined {
+  #acceptingMember(node = '', view: PickView | undefined): UncountedMember | undefined {
     const member = this.memberOf(node);
     if (!member?.weight) return undefined;
-    if (member.reasons === FULL && !this.#overflows && !this.pickView?.excluded.size)
-      throw serverFullError('key', node);
-    return this.#isUsable(member) && member.inFlight < this.#bound * member.weight ? member : undefined;
+    if (member.reasons === FULL && !this.#overflows && !view?.excluded.size) throw serverFullError('key', node);
+    return this.#isUsable(member, view) && member.inFlight < this.#bound * member.weight ? member : undefined;
   }
 
   /** The bound on a server's load for each unit of its weight. Only usable servers share the load, so one is below. */
-  #boundOf(active: readonly UncountedMember[], epsilon: number): number {
+  #boundOf(active: readonly UncountedMember[], epsilon: number, view: PickView | undefined): number {
     let totalLoad = 1;
     let totalWeight = 0;
     for (const member of active) {
-      if (!this.#isUsable(member)) continue;
+      if (!this.#isUsable(member, view)) continue;
       totalLoad += member.inFlight;
       totalWeight += member.weight;
     }
     return ((1 + epsilon) * totalLoad) / totalWeight;
   }
 
-  #isUsable(member: UncountedMember): boolean {
-    return canPick(this, member) && this.#isFree(member);
+  #isUsable(member: UncountedMember, view: PickView | undefined): boolean {
+    return canPick(member, view) && this.#isFree(member);
   }
 
   #isFree({ inFlight }: UncountedMember): boolean {

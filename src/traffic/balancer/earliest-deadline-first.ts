@@ -1,6 +1,6 @@
 import { checkOptions } from '../../base/core/options.ts';
-import { candidatesOf, pickByCredit } from './candidates.ts';
-import type { Lease, NodesLike } from './balancer.ts';
+import { pickByCredit } from './candidates.ts';
+import type { Lease, NodesLike, PickView } from './balancer.ts';
 import { checkFunction, drawRandom } from './checks.ts';
 import { UncountedMembers, type UncountedMember } from './members.ts';
 
@@ -62,11 +62,13 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     this.addAll(nodes);
   }
 
-  pick(): Lease {
+  pick(context: unknown, view?: PickView): Lease;
+  pick(): Lease;
+  pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();
-    // Bypass the schedule if the request has restrictions (`pickView`), or the scheduled server is unavailable.
-    const scheduled = this.pickView === undefined ? active[this.#advance()] : undefined;
-    return (scheduled?.reasons === 0 ? scheduled : pickByCredit(candidatesOf(this, active))).lease();
+    // Bypass the schedule if the request has restrictions (`view`), or the scheduled server is unavailable.
+    const scheduled = view === undefined ? active[this.#advance()] : undefined;
+    return (scheduled?.reasons === 0 ? scheduled : pickByCredit(this.candidates(active, view))).lease();
   }
 
   /** Returns the index of the server with the earliest deadline, and moves its deadline one step later. */

@@ -1,5 +1,5 @@
-import { candidatesOf, canPick } from './candidates.ts';
-import type { Lease, NodesLike } from './balancer.ts';
+import { canPick } from './candidates.ts';
+import type { Lease, NodesLike, PickView } from './balancer.ts';
 import { Members, IndexedMember } from './members.ts';
 
 /**
@@ -46,11 +46,13 @@ export class LeastConnections extends Members<TimestampedMember> {
     this.addAll(nodes);
   }
 
-  pick(): Lease {
+  pick(context: unknown, view?: PickView): Lease;
+  pick(): Lease;
+  pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();
     const winner = active[this.#winners[1]!]!;
-    if (canPick(this, winner)) return winner.lease();
-    return candidatesOf(this, active)
+    if (canPick(winner, view)) return winner.lease();
+    return this.candidates(active, view)
       .reduce((a, b) => ((loadOf(b) - loadOf(a) || b.turn - a.turn) < 0 ? b : a))
       .lease();
   }

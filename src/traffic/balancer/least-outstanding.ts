@@ -1,7 +1,7 @@
 import { checkOptions } from '../../base/core/options.ts';
 import { systemRandom } from '../../base/core/system.ts';
-import { candidatesOf, canPick, isBusier, pickByCredit, runningSums, searchSums } from './candidates.ts';
-import type { Lease, NodesLike } from './balancer.ts';
+import { canPick, isBusier, pickByCredit, runningSums, searchSums } from './candidates.ts';
+import type { Lease, NodesLike, PickView } from './balancer.ts';
 import { checkFunction, drawRandom } from './checks.ts';
 import { hasEqualWeights, Members, indexAfter, IndexedMember } from './members.ts';
 
@@ -49,13 +49,15 @@ export class LeastOutstanding extends Members<IndexedMember> {
     this.addAll(nodes);
   }
 
-  pick(): Lease {
+  pick(context: unknown, view?: PickView): Lease;
+  pick(): Lease;
+  pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();
     let member = active[this.#findLeastLoaded()]!;
-    if (!canPick(this, member)) member = this.#leastLoadedOf(candidatesOf(this, active));
+    if (!canPick(member, view)) member = this.#leastLoadedOf(this.candidates(active, view));
     if (this.#sums !== undefined) {
-      const turn = this.pickView === undefined ? active[this.#nextTurn(this.#sums)] : undefined;
-      const scheduled = turn?.reasons === 0 ? turn : pickByCredit(candidatesOf(this, active));
+      const turn = view === undefined ? active[this.#nextTurn(this.#sums)] : undefined;
+      const scheduled = turn?.reasons === 0 ? turn : pickByCredit(this.candidates(active, view));
       if (!isBusier(scheduled, member)) member = scheduled;
     }
     this.#next = member.place + 1 === active.length ? 0 : member.place + 1;

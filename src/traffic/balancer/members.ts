@@ -2,12 +2,10 @@
  * The base classes of all balancing strategies: `Member` is the record of one server, and `Members` manages the set of
  * servers.
  */
-import { checkBoolean } from '../../base/core/options.ts';
-import { NoNodeError, type Balancer, type Lease, type NodesLike, type NodeState } from './balancer.ts';
+import { NoNodeError, type Balancer, type Lease, type NodesLike, type NodeState, type PickView } from './balancer.ts';
 import { canPick } from './candidates.ts';
 import { checkNode, checkNodes } from './checks.ts';
-import type { PickView } from './pick-view.ts';
-import { isUp, pendingReasons, type Reasons } from './reasons.ts';
+import { isUp, readReasons, type Reasons } from './reasons.ts';
 
 /** A server in a balancer. Each strategy extends it with its own data. */
 export abstract class Member {
@@ -15,7 +13,6 @@ export abstract class Member {
   /** A sequence number that sorts servers in the order in which they were added. */
   declare readonly order: number;
   weight = 1;
-  available = true;
   /** A bit mask of the reasons why the server cannot be picked; 0 if it can be picked. */
   reasons: Reasons = 0;
   /** The server's running score in the fallback weighted round robin (`pickByCredit`). */
@@ -43,6 +40,9 @@ export abstract class Member {
  * The base class of all strategies: it tracks the servers, and lists the active ones, which are up and have a weight.
  * That list is rebuilt at the first pick after a change, so many changes cost no more than one. A full or excluded
  * server stays active; see `candidates.ts`.
+ *
+ * A strategy that needs no context declares `pick()` as its last overload. A layer around it then infers no context,
+ * and the strategy still fits a layer with any context.
  */
 export abstract class Members<M extends Member, Context = void> implements Balancer<Context> {
   readonly #members = new Map<string, M>();
@@ -56,11 +56,9 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   #active: readonly M[] | undefined | null;
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
-  /** The restrictions on the pick in progress, such as servers to exclude. @internal */
-  pickView: PickView | undefined;
 
   /** Picks a server for a request. @throws NoNodeError when all servers are down or have weight 0 */
-  abstract pick(context: Context): Lease;
+  abstract pick(context: Context, view?: PickView): Lease;
   /** Creates the strategy's record of a new server. @internal */
   protected abstract member(node: string, order: number): M;
   /** Called after the active servers or their weights have changed. The list is never empty. @internal */
@@ -71,9 +69,9 @@ export abstract class Members<M extends Member, Context = void> implements Balan
     for (const [node, weight] of checkNodes(nodes)) this.add(node, weight);
   }
 
-  pickNode(node: string): Lease | undefined {
+  pickNode(node: string, view?: PickView): Lease | undefined {
     const member = this.#members.get(node);
-    return member && (canPick(this, member) || node === this.pickView?.lastResort) ? member.lease() : undefined;
+    return member && (canPick(member, view) || node === view?.lastResort) ? member.lease() : undefined;
   }
 
   /** @internal */
@@ -83,13 +81,19 @@ export abstract class Members<M extends Member, Context = void> implements Balan
 
   stateOf(node: string): NodeState | undefined {
     const member = this.#members.get(node);
-    // Report a server that the current request excludes as unavailable, since a subclass may use `stateOf` in `pick`.
-    return member && { weight: member.weight, available: member.available && !this.pickView?.excluded.has(node) };
+    return member && { weight: member.weight, available: member.reasons === 0 };
   }
 
   /** The active servers, in the order in which they were added. @throws NoNodeError @internal */
   protected active(): readonly M[] {
     return this.#active ?? this.#rebuildActive();
+  }
+
+  /** The servers among `members` that a request may get. O(servers). @throws NoNodeError if there are none @internal */
+  protected candidates(members: readonly M[], view: PickView | undefined): M[] {
+    const candidates = members.filter((member) => canPick(member, view));
+    if (candidates.length === 0) throw new NoNodeError(this.size);
+    return candidates;
   }
 
   /** How many nodes there are. @internal */
@@ -152,13 +156,12 @@ export abstract class Members<M extends Member, Context = void> implements Balan
     return true;
   }
 
-  setAvailable(node: string, available: boolean): void {
-    const reasons = checkBoolean('available', available) ? 0 : pendingReasons(node);
+  setAvailable(node: string, available: boolean, reasons?: number): void {
+    reasons = readReasons(available, reasons);
     const member = this.#members.get(node);
     if (!member) return;
     if (isUp(member.reasons) !== isUp(reasons)) this.#active = undefined;
     member.reasons = reasons;
-    member.available = !reasons;
   }
 }
 

@@ -2,8 +2,8 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkOptions } from '../../base/core/options.ts';
 import { checkSync } from '../../base/core/callback-results.ts';
-import { candidatesOf, canPick } from './candidates.ts';
-import type { Lease, NodesLike } from './balancer.ts';
+import { canPick } from './candidates.ts';
+import type { Lease, NodesLike, PickView } from './balancer.ts';
 import { checkFunction } from './checks.ts';
 import { ipBytes } from './keys/client-address.ts';
 import { serverFullError } from './layers/wait-keys.ts';
@@ -79,7 +79,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
   }
 
   /** Picks the server for a client's address. @throws NoNodeError; OverloadedError if that server is full */
-  pick(context: Context): Lease {
+  pick(context: Context, view?: PickView): Lease {
     const active = this.active();
     if (this.#totalWeight === 0) {
       this.#peers = Array.from(this.members());
@@ -89,12 +89,12 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
     for (let hash = HASH_SEED, retries = 0; retries <= MAX_RETRIES; retries++) {
       for (const byte of bytes) hash = (hash * HASH_MULTIPLIER + byte) % HASH_MODULUS; // continues the previous hash
       const peer = this.#peerAt(hash % this.#totalWeight);
-      if (canPick(this, peer)) return peer.lease();
-      if (peer.reasons === FULL && !this.pickView?.excluded.size) throw serverFullError('key', peer.node);
+      if (canPick(peer, view)) return peer.lease();
+      if (peer.reasons === FULL && !view?.excluded.size) throw serverFullError('key', peer.node);
     }
     // Fall back to weighted round robin, as nginx does. `breakTie` rotates among equally loaded servers, and here every
     // load is 0.
-    return breakTie(candidatesOf(this, active), active[0]!).lease();
+    return breakTie(this.candidates(active, view), active[0]!).lease();
   }
 
   /** The key by which a grouping layer chooses the request's group. @internal */

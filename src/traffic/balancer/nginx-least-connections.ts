@@ -1,5 +1,4 @@
-import { candidatesOf } from './candidates.ts';
-import type { Lease, NodesLike } from './balancer.ts';
+import type { Lease, NodesLike, PickView } from './balancer.ts';
 import { CountedMember, Members } from './members.ts';
 
 /** A server with its state in the smooth weighted round robin. */
@@ -24,9 +23,11 @@ export class NginxLeastConnections extends Members<SmoothMember> {
     this.addAll(nodes);
   }
 
-  pick(): Lease {
+  pick(context: unknown, view?: PickView): Lease;
+  pick(): Lease;
+  pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();
-    return this.leastBusyOf(this.pickView === undefined ? active : candidatesOf(this, active)).lease();
+    return this.leastBusyOf(view === undefined ? active : this.candidates(active, view)).lease();
   }
 
   /** Returns the least loaded of `members`. Skips servers that are full, whose `reasons` are not 0. @internal */
@@ -34,7 +35,7 @@ export class NginxLeastConnections extends Members<SmoothMember> {
     let best = members[0]!;
     let ties = 0;
     for (const member of members) {
-      if (member.reasons !== 0) return this.leastBusyOf(candidatesOf(this, members));
+      if (member.reasons !== 0) return this.leastBusyOf(this.candidates(members, undefined));
       const loadDifference = member.inFlight * best.weight - best.inFlight * member.weight;
       if (loadDifference < 0) {
         best = member;

@@ -1,7 +1,7 @@
 import { checkOptions } from '../../base/core/options.ts';
 import { systemRandom } from '../../base/core/system.ts';
-import { candidatesOf, canPick, isBusier, runningSums, searchSums } from './candidates.ts';
-import type { Lease, NodesLike } from './balancer.ts';
+import { canPick, isBusier, runningSums, searchSums } from './candidates.ts';
+import type { Lease, NodesLike, PickView } from './balancer.ts';
 import { checkFunction, drawRandom } from './checks.ts';
 import { CountedMember, hasEqualWeights, Members } from './members.ts';
 
@@ -16,9 +16,13 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
     this.#random = checkFunction('random', random);
   }
 
-  pick(): Lease {
+  pick(context: unknown, view?: PickView): Lease;
+  pick(): Lease;
+  pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();
-    return (this.#sums === undefined ? this.#choose(active) : this.#chooseByWeight(active, this.#sums)).lease();
+    return (
+      this.#sums === undefined ? this.#choose(active, view) : this.#chooseByWeight(active, view, this.#sums)
+    ).lease();
   }
 
   /** Whether the second server is a better choice than the first, which has the same weight. @internal */
@@ -40,29 +44,30 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
   }
 
   /** Draws two distinct servers and returns the better one; ties go to the first. A single server is returned directly. */
-  #choose(active: readonly M[]): M {
+  #choose(active: readonly M[], view: PickView | undefined): M {
     const { length } = active;
     const drawn = drawRandom(this.#random) * length;
     const index = Math.floor(drawn);
     const first = active[index]!;
-    if (!canPick(this, first)) return this.#choose(candidatesOf(this, active));
+    if (!canPick(first, view)) return this.#choose(this.candidates(active, view), view);
     if (length === 1) return first;
     // The fractional part of the draw is uniform too. Reuse it to pick among the other servers, so that the two always
     // differ.
     const other = Math.floor((drawn - index) * (length - 1));
     const second = active[other < index ? other : other + 1]!;
-    if (!canPick(this, second)) return this.#choose(candidatesOf(this, active));
+    if (!canPick(second, view)) return this.#choose(this.candidates(active, view), view);
     return this.better(second, first) ? second : first;
   }
 
-  #chooseByWeight(active: readonly M[], sums = runningSums(active)): M {
+  #chooseByWeight(active: readonly M[], view: PickView | undefined, sums = runningSums(active)): M {
     const total = sums[sums.length - 1]!;
     const index = searchSums(sums, drawRandom(this.#random) * total);
     const first = active[index]!;
     // Draw the second server from the rest, by skipping the first server's weight range.
     const point = drawRandom(this.#random) * (total - first.weight);
     const second = active[searchSums(sums, point < sums[index]! - first.weight ? point : point + first.weight)]!;
-    if (!canPick(this, first) || !canPick(this, second)) return this.#chooseByWeight(candidatesOf(this, active));
+    if (!canPick(first, view) || !canPick(second, view))
+      return this.#chooseByWeight(this.candidates(active, view), view);
     const isBetter = first.weight === second.weight ? this.better(second, first) : this.farBetter(second, first);
     return isBetter ? second : first;
   }

@@ -1,7 +1,7 @@
 import { checkOptions } from '../../base/core/options.ts';
 import { systemRandom } from '../../base/core/system.ts';
-import { candidatesOf, canPick, runningSums, searchSums } from './candidates.ts';
-import type { Lease, NodesLike } from './balancer.ts';
+import { canPick, runningSums, searchSums } from './candidates.ts';
+import type { Lease, NodesLike, PickView } from './balancer.ts';
 import { checkFunction, drawRandom } from './checks.ts';
 import { hasEqualWeights, UncountedMembers, type UncountedMember } from './members.ts';
 
@@ -37,14 +37,16 @@ export class Random extends UncountedMembers {
     this.addAll(nodes);
   }
 
-  pick(): Lease {
+  pick(context: unknown, view?: PickView): Lease;
+  pick(): Lease;
+  pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();
     const drawn = drawRandom(this.#random) * active.length;
     const column = Math.floor(drawn);
     const isOwn = this.#probabilities === undefined || drawn - column < this.#probabilities[column]!;
     const member = active[isOwn ? column : this.#aliases[column]!]!;
-    if (canPick(this, member)) return member.lease();
-    const candidates = candidatesOf(this, active);
+    if (canPick(member, view)) return member.lease();
+    const candidates = this.candidates(active, view);
     const sums = runningSums(candidates);
     return candidates[searchSums(sums, drawRandom(this.#random) * sums.at(-1)!)]!.lease();
   }

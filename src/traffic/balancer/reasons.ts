@@ -2,6 +2,7 @@
  * Why a server cannot be picked. Each layer adds its own reason, and passes all of them to the balancer inside. See
  * docs/decisions/0047-reasons-and-views.md.
  */
+import { checkBoolean } from '../../base/core/options.ts';
 import type { Balancer } from './balancer.ts';
 
 /** A bit set of the reasons below; 0 for a server that can be picked. */
@@ -9,7 +10,7 @@ export type Reasons = number;
 
 /** The server is at its connection limit. It stays in the strategy's schedule, and counts as healthy. */
 export const FULL = 1;
-/** The pick in progress must skip the server; see `withView`. It stays in the schedule, and counts as healthy. */
+/** The pick in progress must skip the server; see `pick-view.ts`. It stays in the schedule, and counts as healthy. */
 export const EXCLUDED = 2;
 /** Outlier detection has ejected the server. It is used only as a last resort, or in panic mode. */
 export const EJECTED = 4;
@@ -36,29 +37,12 @@ export function isUp(reasons: Reasons): boolean {
   return reasons < EJECTED;
 }
 
-/** The arguments of the `setReasons` call in progress. */
-let currentNode: string | undefined;
-let currentReasons: Reasons | undefined;
-
-/** The reasons for the `setAvailable(node, false)` call in progress. */
-export function pendingReasons(node: string): Reasons {
-  return (currentNode === node && currentReasons) || MAINTENANCE;
+/** The reasons that the arguments of `setAvailable` stand for. @throws InvalidOptionError */
+export function readReasons(available: boolean, reasons?: Reasons): Reasons {
+  return checkBoolean('available', available) ? 0 : reasons || MAINTENANCE;
 }
 
-/**
- * Calls `setAvailable`, and lets the callee read the reasons through `pendingReasons`. They are held in module
- * variables during the call, because a subclass or wrapper that overrides `setAvailable` would not forward a third
- * argument.
- */
+/** Gives a balancer all reasons why a server cannot be picked. */
 export function setReasons(balancer: Pick<Balancer, 'setAvailable'>, node: string, reasons: Reasons): void {
-  const outerNode = currentNode;
-  const outerReasons = currentReasons;
-  currentNode = node;
-  currentReasons = reasons;
-  try {
-    balancer.setAvailable(node, reasons === 0);
-  } finally {
-    currentNode = outerNode;
-    currentReasons = outerReasons;
-  }
+  balancer.setAvailable(node, reasons === 0, reasons);
 }

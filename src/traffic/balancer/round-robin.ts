@@ -1,6 +1,6 @@
 import { checkOptions } from '../../base/core/options.ts';
-import { candidatesOf, canPick, pickByCredit } from './candidates.ts';
-import { NoNodeError, type Lease, type NodesLike } from './balancer.ts';
+import { canPick, pickByCredit } from './candidates.ts';
+import { NoNodeError, type Lease, type NodesLike, type PickView } from './balancer.ts';
 import { checkFunction, drawRandom } from './checks.ts';
 import { hasEqualWeights, indexAfter, UncountedMembers, type Member } from './members.ts';
 
@@ -40,16 +40,18 @@ export class RoundRobin extends UncountedMembers {
     this.addAll(nodes);
   }
 
-  pick(): Lease {
+  pick(context: unknown, view?: PickView): Lease;
+  pick(): Lease;
+  pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();
-    const member = this.#hasEqualWeights ? this.#rotate(active) : pickByCredit(candidatesOf(this, active));
+    const member = this.#hasEqualWeights ? this.#rotate(active, view) : pickByCredit(this.candidates(active, view));
     this.#lastOrder = member.order;
     return member.lease();
   }
 
-  #rotate(active: readonly Member[]): Member {
+  #rotate(active: readonly Member[], view: PickView | undefined): Member {
     let index = this.#next;
-    while (!canPick(this, active[index]!)) {
+    while (!canPick(active[index]!, view)) {
       index = (index + 1) % active.length;
       if (index === this.#next) throw new NoNodeError(this.size);
     }

@@ -1,8 +1,8 @@
 import { greatestCommonDivisor } from '../../base/core/arithmetic.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkOptions } from '../../base/core/options.ts';
-import { candidatesOf, pickByCredit } from './candidates.ts';
-import type { Lease, NodesLike } from './balancer.ts';
+import { pickByCredit } from './candidates.ts';
+import type { Lease, NodesLike, PickView } from './balancer.ts';
 import { checkFunction, checkNode, drawRandom } from './checks.ts';
 import { Members, UncountedMember } from './members.ts';
 
@@ -68,16 +68,18 @@ export class StaticRoundRobin extends Members<UncountedMember> {
     super.add(node, weight);
   }
 
-  pick(): Lease {
+  pick(context: unknown, view?: PickView): Lease;
+  pick(): Lease;
+  pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();
-    if (this.pickView === undefined) {
+    if (view === undefined) {
       const table = this.#table;
       const member = active[table[this.#next]!]!;
       this.#next = this.#next + 1 === table.length ? 0 : this.#next + 1;
       if (member.reasons === 0) return member.lease();
     }
-    // The request has restrictions (`pickView`), or the scheduled server is unavailable, so bypass the table.
-    return pickByCredit(candidatesOf(this, active)).lease();
+    // The request has restrictions (`view`), or the scheduled server is unavailable, so bypass the table.
+    return pickByCredit(this.candidates(active, view)).lease();
   }
 
   /** @internal */

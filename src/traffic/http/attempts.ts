@@ -1,6 +1,6 @@
 /** The retry rules for HTTP requests, shared by `balancedFetch` and the reverse proxy. */
 import { isQuorateError } from '../../base/core/errors.ts';
-import type { Lease } from '../balancer/balancer.ts';
+import type { Lease, PickView } from '../balancer/balancer.ts';
 import type { HttpRequest } from '../balancer/keys/http-request.ts';
 import { AttemptTracker } from '../balancer/layers/attempts.ts';
 import { NoAnswerError, type FailedAttempt } from './errors.ts';
@@ -132,7 +132,7 @@ export class HttpAttempts {
    */
   async #waitForServer(signal: AbortSignal | undefined): Promise<ServerLease | undefined> {
     if (!this.#tracker.reserveQueuedRetry()) return undefined;
-    const picker = { pick: () => this.#tracker.pickReachable() };
+    const picker = { pick: (_: unknown, view?: PickView) => this.#tracker.pickReachable(view) };
     return this.#pool.acquire(this.#request, this.remainingMs, signal, picker).catch(() => undefined);
   }
 

@@ -11,7 +11,7 @@ import { createWarnOnce, type WarnOnce } from '../../base/core/report.ts';
 import { checkClock, systemRandom, isWorkerd } from '../../base/core/system.ts';
 import { RendezvousHash } from '../../base/hashing/rendezvous.ts';
 import { onAbort, waitAtMost } from '../../base/waiting/index.ts';
-import type { Balancer, Lease } from '../balancer/balancer.ts';
+import type { Balancer, Lease, PickView } from '../balancer/balancer.ts';
 import { ConsistentHashing } from '../balancer/consistent-hashing.ts';
 import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoints.ts';
 import { noServersReason, type ApplyList } from '../members/follow-source.ts';
@@ -259,11 +259,11 @@ export class ServerPool<Context = HttpRequest> {
    *
    * @throws NoServerError, ClosedError, or any other error of the balancer
    */
-  pick(request: Context, picker: Picker<Context> = this.balancer): ServerLease {
+  pick(request: Context, picker: Picker<Context> = this.balancer, view?: PickView): ServerLease {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
     this.#startDueChecks?.();
     try {
-      return this.wrapLease(picker.pick(request));
+      return this.wrapLease(picker.pick(request, view));
     } catch (error) {
       if (!isQuorateError(error, 'no-node')) throw error;
       throw new NoServerError(this.#noServerMessage(), { cause: error });
@@ -280,7 +280,7 @@ export class ServerPool<Context = HttpRequest> {
     picker?: Picker<Context>,
   ): Promise<ServerLease> {
     const queue = this.queue!;
-    return queue.acquire(() => this.pick(request, picker), {
+    return queue.acquire((view) => this.pick(request, picker, view), {
       signal,
       timeoutMs: Math.min(remainingMs, queue.timeoutMs),
     });

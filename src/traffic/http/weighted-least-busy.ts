@@ -1,6 +1,6 @@
 import { sum } from '../../base/core/arithmetic.ts';
-import { observeLease, type Lease, type NodesLike } from '../balancer/balancer.ts';
-import { candidatesOf, pickByCredit } from '../balancer/candidates.ts';
+import { observeLease, type Lease, type NodesLike, type PickView } from '../balancer/balancer.ts';
+import { pickByCredit } from '../balancer/candidates.ts';
 import { hasEqualWeights, type Member } from '../balancer/members.ts';
 import { NginxLeastConnections, type SmoothMember } from '../balancer/nginx-least-connections.ts';
 import type { CountedLoad, OpenStreams } from './open-streams.ts';
@@ -46,19 +46,19 @@ export class WeightedLeastBusy extends NginxLeastConnections {
     this.#tracking = tracking;
   }
 
-  override pickNode(node: string): Lease | undefined {
+  override pickNode(node: string, view?: PickView): Lease | undefined {
     this.#tracking?.streams.release();
-    const lease = super.pickNode(node);
+    const lease = super.pickNode(node, view);
     return lease && this.#track(lease);
   }
 
-  override pick(): Lease {
+  override pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();
     this.#tracking?.streams.release();
     const member =
       this.#hasEqualWeights && !this.#mayFavorFailing(active)
-        ? this.leastBusyOf(this.pickView === undefined ? active : candidatesOf(this, active))
-        : this.#choose(candidatesOf(this, active));
+        ? this.leastBusyOf(view === undefined ? active : this.candidates(active, view))
+        : this.#choose(this.candidates(active, view));
     const lease = observeLease(this.#track(member.lease()), (result) => {
       if (result?.failed === true) this.#failingServers.add(member);
       else if (result?.aborted !== true) this.#failingServers.delete(member);

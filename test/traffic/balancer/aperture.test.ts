@@ -73,12 +73,10 @@ describe('deterministicAperture', () => {
   });
 });
 
-it('`shuffle` spreads each subset over the zones, and keeps the load even, whatever the order of the list', () => {
+it('spreads each subset over the zones, and keeps the load even, whatever the order of the list', () => {
   const fleet = names(60).map((name, i) => `${'abc'[i % 3]}-${name}`);
   const subsets = [0, 1, 2, 3, 4].map((client) =>
-    deterministicAperture(client % 2 ? fleet : fleet.toReversed(), { client, clients: 5, shuffle: true }).map(
-      ([node]) => node,
-    ),
+    deterministicAperture(client % 2 ? fleet : fleet.toReversed(), { client, clients: 5 }).map(([node]) => node),
   );
   for (const subset of subsets) expect(new Set(subset.map((node) => node[0])).size).toBeGreaterThan(1);
   expect(subsets.flat().sort()).toEqual(fleet.toSorted());

@@ -40,6 +40,11 @@ export const events: fc.Arbitrary<readonly Event[]> = fc.array(
   { maxLength: 80 },
 );
 
+/** The same events, with every weight above 0 replaced by 1. */
+export function withEqualWeights(list: readonly Event[]): Event[] {
+  return list.map((event) => (event.type === 'add' ? { ...event, weight: Math.min(event.weight, 1) } : event));
+}
+
 /** Applies the events and returns the picked nodes, with `null` for a NoNodeError. Unfinished leases stay in `open`. */
 export function play<Context>(
   balancer: Balancer<Context>,

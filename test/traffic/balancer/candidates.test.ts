@@ -3,7 +3,7 @@ import { LeastConnections, LeastOutstanding, PowerOfTwoChoices } from 'quorate/b
 import { pickExcept } from 'quorate/balancer/layers';
 
 it('PowerOfTwoChoices by weight does not prefer an idle excluded server to a busy one', () => {
-  const balancer = new PowerOfTwoChoices([...'ab'], { drawByWeight: true, random: () => 0 });
+  const balancer = new PowerOfTwoChoices({ a: 1, b: 2 }, { random: () => 0 });
   balancer.pickNode('a');
   expect(pickExcept(balancer, ['b']).node).toBe('a');
 });

@@ -67,6 +67,7 @@ describe('parseAgentReport', () => {
     'maxconn:-1',
     'weight:',
     'weight:257',
+    '25601%',
     '9999999999%',
     'x'.repeat(1025),
   ])('refuses %j', (text) => {
@@ -127,7 +128,7 @@ describe('AgentWeights', () => {
     const balancer = new RecordingBalancer();
     const agents = new AgentWeights(balancer);
     agents.add('a', 20);
-    const weights = ['weight:50', 'up', '50%', '99999%'].map((text) => {
+    const weights = ['weight:50', 'up', '50%', '25600%'].map((text) => {
       agents.report('a', text);
       return balancer.weights.get('a');
     });

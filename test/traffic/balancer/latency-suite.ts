@@ -5,7 +5,7 @@ import { VirtualClock } from 'quorate/testing';
 import type { Balancer, Lease, Nodes, PeakEwmaOptions } from 'quorate/balancer';
 import { budget } from '../../support/budget.ts';
 import { balancerSuite } from './balancer-suite.ts';
-import { heavierOfTwo, noise } from './two-choices.ts';
+import { noise } from './two-choices.ts';
 
 type BalancerFactory = (nodes: Nodes, options: PeakEwmaOptions) => Balancer;
 
@@ -59,7 +59,7 @@ export function latencySuite(name: string, make: BalancerFactory, learn: RecordL
   balancerSuite(name, {
     make: (nodes, random) => make(nodes, { random, now: () => 0 }),
     context: () => undefined,
-    weighted: heavierOfTwo, // all nodes have the same latency
+    weighted: true,
     lag: (picks, share) => noise(picks, share) + 5, // each new node is probed first
   });
 

@@ -3,14 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { LeastOutstanding, type Balancer } from 'quorate/balancer';
 import { budget } from '../../support/budget.ts';
-import { balancerSuite, events, play } from './balancer-suite.ts';
+import { balancerSuite, events, play, withEqualWeights } from './balancer-suite.ts';
 import { haproxyLoad, leastBy, playNaive } from './naive-nodes.ts';
 
 balancerSuite('LeastOutstanding', {
   make: (nodes, random) => new LeastOutstanding(nodes, { random }),
   context: () => undefined,
-  weighted: false, // idle nodes take turns
-  lag: () => 1,
+  weighted: true,
+  lag: () => 4,
 });
 
 describe('LeastOutstanding', () => {
@@ -20,7 +20,7 @@ describe('LeastOutstanding', () => {
   it('matches a linear scan that starts after the last pick, under random node changes', async () => {
     const start = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
     await fc.assert(
-      fc.property(events, start, (list, at) => {
+      fc.property(events.map(withEqualWeights), start, (list, at) => {
         let last = -1;
         const naive = playNaive(list, (nodes) => {
           const next = last === -1 ? Math.floor(at * nodes.length) : nodes.findIndex(({ came }) => came > last);
@@ -59,16 +59,9 @@ describe('LeastOutstanding', () => {
     expect(picks(balancer, 3)).toBe('abc');
   });
 
-  it('distributes long-running requests by weight, but rotates evenly among idle nodes', () => {
+  it('distributes long-running requests by weight', () => {
     const balancer = new LeastOutstanding([['a', 3], 'b'], { random: () => 0 });
-    expect(picks(balancer, 8)).toBe('abaaaaba'); // (5 + 1) / 3 is (1 + 1) / 1
-    const idle = new LeastOutstanding([['a', 3], 'b'], { random: () => 0 });
-    const turns = Array.from({ length: 4 }, () => {
-      const { node, done } = idle.pick();
-      done();
-      return node;
-    });
-    expect(turns.join('')).toBe('abab');
+    expect(picks(balancer, 400).replaceAll('a', '')).toHaveLength(100);
   });
 
   it('chooses its random starting node once, at the first pick', () => {

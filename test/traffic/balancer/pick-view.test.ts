@@ -17,23 +17,18 @@ const WEIGHTED = [
   'SmoothWeightedRoundRobin',
   'StaticRoundRobin',
   'NginxLeastConnections',
-  'WeightedRandom',
-] as const;
-const OTHERS = [
   'RoundRobin',
   'Random',
-  'LeastConnections',
   'LeastOutstanding',
   'PowerOfTwoChoices',
-  'PeakEwma',
 ] as const;
+const OTHERS = ['LeastConnections', 'PeakEwma'] as const;
 const byName = (name: (typeof WEIGHTED | typeof OTHERS)[number]): [string, () => Balancer] => [
   name,
   () => new strategies[name](),
 ];
 const weighted: [string, () => Balancer][] = [
   ...WEIGHTED.map(byName),
-  ['PowerOfTwoChoices by weight', () => new PowerOfTwoChoices([], { drawByWeight: true })],
   ['ConsistentHashing without a key', () => new ConsistentHashing<void>([], { key: () => null })],
 ];
 const all: [string, () => Balancer][] = [
@@ -51,7 +46,7 @@ function finish({ node, done }: Lease): string {
 const shareOf = (node: string, pick: () => string): number =>
   Array.from({ length: 1000 }, pick).filter((picked) => picked === node).length / 1000;
 
-describe.each(all)('%s', (_, make) => {
+describe.each(all)('%s', (name, make) => {
   it('skips full and excluded servers without a rebuild', () => {
     const strategy = make();
     const changed = vi.spyOn(strategy as unknown as { changed(): void }, 'changed');
@@ -59,7 +54,10 @@ describe.each(all)('%s', (_, make) => {
     replaceNodes(limits, { a: 200, b: 1, c: 2, d: 100 });
     limits.pickNode('a');
     for (let i = 0; i < 20; i++) expect(finish(pickExcept(limits, ['c', 'd']))).toBe('b');
-    expect([1, 2, 3].map(() => limits.pick().node).sort()).toEqual([...'bcd']);
+    // A first attempt would wait for the server of its key.
+    const isKeyed = name === 'ConsistentHashing' || name === 'NginxIpHash';
+    const pick = (): Lease => (isKeyed ? pickExcept(limits, ['a']) : limits.pick());
+    expect([1, 2, 3].map(() => pick().node).sort()).toEqual([...'bcd']);
     expect(() => limits.pick()).toThrow(expect.objectContaining({ code: 'overloaded' }));
     expect(() => pickExcept(limits, [...'abcd'])).toThrow(NoNodeError);
     expect(changed).toHaveBeenCalledOnce();
@@ -166,25 +164,13 @@ it("a custom layer's exclusions add to those of the request", () => {
   expect([1, 2].map(() => pickExcept(balancer, ['b']).node)).toEqual(['c', 'c']);
 });
 
-it('a subclass of a strategy sees an excluded server as unavailable', () => {
+it('a subclass that drops the view sees an excluded server as unavailable', () => {
   class First extends RoundRobin {
     override pick(): Lease {
       return this.pickNode(this.nodes.find((node) => this.stateOf(node)!.available)!)!;
     }
   }
   expect(pickExcept(new First(['a', 'b']), ['a']).node).toBe('b');
-});
-
-it("a subclass that overrides `setAvailable` is called when a server's exclusion begins and ends", () => {
-  const calls: unknown[] = [];
-  class Tracking extends RoundRobin {
-    override setAvailable(node: string, available: boolean): void {
-      calls.push(node, available);
-      super.setAvailable(node, available);
-    }
-  }
-  pickExcept(new Tracking(['a', 'b']), ['a']);
-  expect(calls).toEqual(['a', false, 'a', true]);
 });
 
 it("an exclusion does not call a strategy's inherited `setAvailable`", () => {

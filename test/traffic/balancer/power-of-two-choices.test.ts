@@ -3,26 +3,19 @@ import { seededRandom } from 'quorate/core';
 import { PowerOfTwoChoices, type Balancer, type Lease } from 'quorate/balancer';
 import { budget } from '../../support/budget.ts';
 import { balancerSuite } from './balancer-suite.ts';
-import { heavierOfTwo, noise } from './two-choices.ts';
+import { noise } from './two-choices.ts';
 
 balancerSuite('PowerOfTwoChoices', {
   make: (nodes, random) => new PowerOfTwoChoices(nodes, { random }),
-  context: () => undefined,
-  weighted: heavierOfTwo,
-  lag: noise,
-});
-
-balancerSuite('PowerOfTwoChoices that draws by weight', {
-  make: (nodes, random) => new PowerOfTwoChoices(nodes, { random, drawByWeight: true }),
   context: () => undefined,
   weighted: true,
   lag: noise,
 });
 
-describe('PowerOfTwoChoices with `drawByWeight`', () => {
+describe('PowerOfTwoChoices with unequal weights', () => {
   it.each([3, 30])('distributes requests by weight with %d requests in flight', (inFlight) => {
     const random = seededRandom(1);
-    const balancer = new PowerOfTwoChoices(Object.entries({ a: 10, b: 9, c: 1 }), { random, drawByWeight: true });
+    const balancer = new PowerOfTwoChoices(Object.entries({ a: 10, b: 9, c: 1 }), { random });
     const counts = new Map<string, number>();
     const held: Lease[] = [];
     for (let i = 0; i < 10_000; i++) {
@@ -32,12 +25,6 @@ describe('PowerOfTwoChoices with `drawByWeight`', () => {
     }
     expect(Math.abs(counts.get('a')! - 5000)).toBeLessThan(1000);
     expect(Math.abs(counts.get('c')! - 500)).toBeLessThan(150);
-  });
-
-  it('avoids a busy server', () => {
-    const balancer = new PowerOfTwoChoices(['a', 'b'], { random: seededRandom(1), drawByWeight: true });
-    for (let i = 0; i < 10; i++) balancer.pickNode('a');
-    expect(Array.from({ length: 10 }, () => balancer.pick().node).filter((node) => node === 'a').length).toBe(0);
   });
 });
 
@@ -90,25 +77,9 @@ describe('PowerOfTwoChoices', () => {
     expect(Array.from({ length: 3 }, () => balancer.pick().node)).toEqual(['a', 'a', 'a']);
   });
 
-  it('picks the candidate with the lower (requests in flight + 1) / weight', () => {
-    // Node a costs 1/3, 2/3, then 3/3, which ties with b at 1/1. The first candidate wins the tie.
+  it('passes over the drawn server only once it has clearly more than its share of the open requests', () => {
     const balancer = new PowerOfTwoChoices([['a', 3], 'b'], { random: () => 0 });
-    expect(Array.from({ length: 8 }, () => balancer.pick().node).join('')).toBe('aaabaaab');
-    const reversed = new PowerOfTwoChoices([['a', 3], 'b'], { random: () => 0.9 });
-    expect(Array.from({ length: 8 }, () => reversed.pick().node).join('')).toBe('aabaaaba');
-  });
-
-  it.each([
-    [0.39, 'b'],
-    [0.4, 'a'], // a tie: the first candidate wins
-    [0.41, 'a'],
-  ])('picks the less loaded of a busy node and an idle node of weight %d, as Envoy does', (weight, picked) => {
-    let draw = 0;
-    const balancer = new PowerOfTwoChoices([['b', 2]], { random: () => draw });
-    for (let i = 0; i < 4; i++) balancer.pick();
-    balancer.add('a', weight);
-    draw = 0.5; // a, and then b
-    expect(balancer.pick().node).toBe(picked);
+    expect(Array.from({ length: 11 }, () => balancer.pick().node).join('')).toBe('aaaaaabaaab');
   });
 
   it('distributes long-running requests by weight', () => {

@@ -21,7 +21,7 @@ describe('replaceNodes', () => {
   it('adds new nodes, removes missing nodes, and keeps the order of the rest', () => {
     const balancer = new RoundRobin(['a', 'b', 'c']);
     balancer.pick();
-    replaceNodes(balancer, ['d', ['c', 2], 'b']);
+    replaceNodes(balancer, ['d', 'c', 'b']);
     expect(balancer.nodes).toEqual(['b', 'c', 'd']);
     expect([balancer.pick().node, balancer.pick().node, balancer.pick().node]).toEqual(['b', 'c', 'd']);
   });

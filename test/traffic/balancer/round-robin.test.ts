@@ -2,13 +2,13 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { RoundRobin } from 'quorate/balancer';
-import { balancerSuite, events, pickable, play } from './balancer-suite.ts';
+import { balancerSuite, events, pickable, play, withEqualWeights } from './balancer-suite.ts';
 
 balancerSuite('RoundRobin', {
   make: (nodes, random) => new RoundRobin(nodes, { random }),
   context: () => undefined,
-  weighted: false,
-  lag: () => 1,
+  weighted: true,
+  lag: () => 3,
 });
 
 describe('RoundRobin', () => {
@@ -19,6 +19,10 @@ describe('RoundRobin', () => {
     expect(picks(new RoundRobin(['a', 'b', 'c']), 7)).toBe('abcabca');
   });
 
+  it('interleaves unequal weights as nginx does', () => {
+    expect(picks(new RoundRobin({ a: 5, b: 1, c: 1 }), 14)).toBe('aabacaaaabacaa');
+  });
+
   it('reuses the same lease object instead of allocating', () => {
     const balancer = new RoundRobin(['a']);
     expect(balancer.pick()).toBe(balancer.pick());
@@ -26,7 +30,7 @@ describe('RoundRobin', () => {
 
   it('continues after the last picked node when nodes are added or removed', async () => {
     await fc.assert(
-      fc.property(events, (list) => {
+      fc.property(events.map(withEqualWeights), (list) => {
         expect(play(new RoundRobin(), list, () => undefined)).toEqual(naive(list));
       }),
     );

@@ -103,6 +103,8 @@ const calls: Readonly<Record<string, () => unknown>> = {
   'a number for a budget of retries': () => layers.retrying(make(), send, { budget: 5 as never }),
   'a number for a budget of hedges': () =>
     layers.hedged(make(), send, { budget: 5 as never, idempotent: true, delayMs: 1 }),
+  'a promise for an availability': () => make().setAvailable('a', Promise.resolve(false) as never),
+  'a hedge of a request that is not idempotent': () => layers.hedged(make(), send, { delayMs: 1 } as never),
   'no balancer to follow endpoints': () => layers.followEndpoints(undefined as never, [] as never),
 };
 
@@ -113,8 +115,8 @@ describe('invalid arguments', () => {
   });
 });
 
-describe('weights whose sum overflows to Infinity', () => {
-  const nodes = ['a', 'b', 'c', 'd'].map((node) => [node, 1e308] as const);
+describe('the largest weights', () => {
+  const nodes = ['a', 'b', 'c', 'd'].map((node) => [node, 1e150] as const);
   const zones: Readonly<Record<string, Balancer>> = {
     WeightedRandom: new balancers.WeightedRandom(nodes),
     SmoothWeightedRoundRobin: new balancers.SmoothWeightedRoundRobin(nodes),

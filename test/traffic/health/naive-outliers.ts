@@ -3,7 +3,7 @@ import type { EjectionReason, OutlierDetectorOptions } from 'quorate/health';
 /** The options of {@link NaiveOutliers}, flattened to plain numbers. */
 export type NaiveOptions = Required<
   Pick<OutlierDetectorOptions, 'intervalMs' | 'baseEjectionMs' | 'maxEjectionMs' | 'maxEjected'>
-> & { readonly consecutiveFailures: number; readonly stdevFactor: number; readonly threshold: number } & {
+> & { readonly consecutiveFailures: number; readonly threshold: number } & {
   readonly minNodes: number;
   readonly minRequests: number;
 };
@@ -14,6 +14,8 @@ interface NaiveNode {
   results: boolean[];
   inARow: number;
   multiplier: number;
+  /** The multiplier of the last ejection, until a request succeeds. */
+  unrecovered: number;
   ejectedUntil: number | null;
   /** The number of times that the node was ejected. */
   ejections: number;
@@ -34,7 +36,7 @@ export class NaiveOutliers {
 
   add(name: string): void {
     if (this.nodes.some((node) => node.name === name)) return;
-    const counts = { results: [], inARow: 0, multiplier: 0 };
+    const counts = { results: [], inARow: 0, multiplier: 0, unrecovered: 0 };
     this.nodes.push({ name, ...counts, ejectedUntil: null, ejections: 0, wasEjected: false });
   }
 
@@ -50,6 +52,7 @@ export class NaiveOutliers {
       if (node === undefined || !this.nodes.includes(node)) return;
       if (node.ejections !== ejections || node.ejectedUntil !== null) return;
       node.results.push(failed);
+      if (!failed) node.unrecovered = 0;
       node.inARow = failed ? node.inARow + 1 : 0;
       if (node.inARow < this.#options.consecutiveFailures) return;
       node.inARow = 0;
@@ -71,17 +74,11 @@ export class NaiveOutliers {
   }
 
   #endInterval(): void {
-    const { minNodes, minRequests, stdevFactor, threshold } = this.#options;
+    const { minNodes, minRequests, threshold } = this.#options;
     const judged = this.nodes.filter((node) => node.ejectedUntil === null && node.results.length >= minRequests);
     if (judged.length >= minNodes) {
       const rate = ({ results }: NaiveNode): number => results.filter((failed) => !failed).length / results.length;
       const rates = new Map(judged.map((node) => [node, rate(node)]));
-      let mean = 0;
-      for (const rate of rates.values()) mean += rate / judged.length;
-      let variance = 0;
-      for (const rate of rates.values()) variance += (rate - mean) ** 2 / judged.length;
-      const limit = mean - stdevFactor * Math.sqrt(variance) - 1e-9;
-      for (const [node, rate] of rates) if (rate < limit) this.#eject(node, 'success-rate');
       for (const [node, rate] of rates) if (1 - rate > threshold + 1e-9) this.#eject(node, 'failure-percentage');
     }
     for (const node of this.nodes) {
@@ -97,7 +94,8 @@ export class NaiveOutliers {
     if (node.ejectedUntil !== null || ejected / this.nodes.length >= maxEjected) return;
     if (ejected === this.nodes.length - 1) return;
     const longest = Math.max(baseEjectionMs, maxEjectionMs);
-    node.multiplier = Math.min(node.multiplier + 1, Math.ceil(longest / baseEjectionMs));
+    node.multiplier = Math.min(Math.max(node.multiplier, node.unrecovered) + 1, Math.ceil(longest / baseEjectionMs));
+    node.unrecovered = node.multiplier;
     const forMs = Math.min(node.multiplier * baseEjectionMs, longest);
     node.ejectedUntil = this.#time + forMs;
     node.ejections++;

@@ -62,8 +62,14 @@ describe('OutlierDetector: consecutive failures', () => {
     expect(ejected()).toEqual(['n0']);
   });
 
+  it('ejects up to half of the nodes by default', () => {
+    const { send, ejected } = setUp(10);
+    for (const node of names(10)) send(node, 5, 5);
+    expect(ejected()).toHaveLength(5);
+  });
+
   it('requires a new failure streak after `maxEjected` prevented an ejection', () => {
-    const { send, ejected, passTo } = setUp(10);
+    const { send, ejected, passTo } = setUp(10, { maxEjected: 0.1 });
     for (const node of ['n0', 'n1']) send(node, 5, 5);
     expect(ejected()).toEqual(['n0']);
     passTo(30_000);
@@ -96,7 +102,7 @@ describe('OutlierDetector: success rate', () => {
   // Computed by hand: the threshold is the mean minus 1.9 population standard deviations.
   it.each([
     { failures: [0, 0, 0, 0, 10], found: ['n4'], why: '0.98 - 1.9 * 0.04 = 0.904, and 0.9 is below' },
-    { failures: [0, 0, 0, 0, 1], found: ['n4'], why: '0.998 - 1.9 * 0.004 = 0.9904, and 0.99 is below' },
+    { failures: [0, 0, 0, 0, 1], found: [], why: '0.99 is below 0.998 - 1.9 * 0.004, but chance explains one failure' },
     { failures: [0, 0, 0, 0, 0, 0, 0, 0, 10, 10], found: ['n8', 'n9'], why: '0.98 - 1.9 * 0.04 = 0.904 again' },
     { failures: [0, 0, 0, 0, 0, 0, 0, 10, 10, 10], found: [], why: '0.97 - 1.9 * 0.0458 = 0.883' },
     { failures: [0, 0, 0, 5, 10], found: [], why: '0.97 - 1.9 * 0.04 = 0.894' },
@@ -122,8 +128,8 @@ describe('OutlierDetector: success rate', () => {
     expect(ejectedAfter([5, 5, 5, 5, 30])).toEqual(['n4']);
   });
 
-  it('ejects for a single failure if `minRequests` is set', () => {
-    expect(ejectedAfter([0, 0, 0, 0, 1], 10, { successRate: { minRequests: 10 } })).toEqual(['n4']);
+  it('ignores a single failure even if `minRequests` is set', () => {
+    expect(ejectedAfter([0, 0, 0, 0, 1], 100, { successRate: { minRequests: 100 } })).toEqual([]);
   });
 
   it.each([0.0001, 0.001, 0.01])('ejects no node in an hour in which all fail with the probability %f', (rate) => {
@@ -363,7 +369,6 @@ describe('OutlierDetector', () => {
       maxEjectionMs: 30,
       maxEjected: 0.4,
       consecutiveFailures: 3,
-      stdevFactor: 1.2,
       threshold: 0.6,
       minNodes: 3,
       minRequests: 2,
@@ -387,10 +392,9 @@ describe('OutlierDetector', () => {
     });
     await fc.assert(
       fc.property(fc.array(event, { minLength: 20, maxLength: 250 }), (events) => {
-        const { minNodes, minRequests, stdevFactor, threshold, ...others } = options;
-        const counted = { minNodes, minRequests };
-        const successRate = { ...counted, stdevFactor };
-        const failurePercentage = { ...counted, threshold };
+        const { minNodes, minRequests, threshold, ...others } = options;
+        const successRate = false; // so few requests never exceed chance
+        const failurePercentage = { minNodes, minRequests, threshold };
         const { detector, time, events: notifications } = setUp(0, { ...others, successRate, failurePercentage });
         const naive = new NaiveOutliers(options);
         const open: [(failed: boolean) => void, (failed: boolean) => void][] = [];
@@ -430,7 +434,7 @@ describe('OutlierDetector', () => {
       }),
       { examples, numRuns: budget(8, 1000) },
     );
-    expect([...reasons].sort()).toEqual(['consecutive-failures', 'failure-percentage', 'returns', 'success-rate']);
+    expect([...reasons].sort()).toEqual(['consecutive-failures', 'failure-percentage', 'returns']);
   });
 
   it.each<[string, OutlierDetectorOptions]>([

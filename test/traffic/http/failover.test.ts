@@ -50,8 +50,8 @@ describe('server priorities', () => {
     expect(await askThrice()).toBe('bbb');
   });
 
-  it('are ignored with a custom balancer', async () => {
-    expect(await client({ servers: levels(0, 1, 2), balancer: new RoundRobin() }).askThrice()).toBe('abc');
+  it('are refused with a balancer that cannot follow them', () => {
+    expect(() => client({ servers: levels(0, 1, 2), balancer: new RoundRobin() })).toThrow('priorities 0, 1, 2');
   });
 });
 

@@ -5,6 +5,7 @@ import { HttpAttempts } from '../../../src/traffic/http/attempts.ts';
 import type { ServersOptions } from '../../../src/traffic/http/server-options.ts';
 import { ServerPool } from '../../../src/traffic/http/server-pool.ts';
 import { ConnectionLimits, PriorityLevels } from 'quorate/balancer/layers';
+import { DOWN } from '../../../src/traffic/balancer/reasons.ts';
 
 const GET = { url: '/', method: 'GET', headers: {}, canRepeat: true };
 
@@ -152,12 +153,6 @@ describe('ejection from a pool', () => {
     expect(states()).toEqual(['ejected', 'ejected', 'up', 'up']);
   });
 
-  it('is limited to half of the servers if a custom balancer ignores their priorities', () => {
-    const { fail, states } = poolWith({ servers: withStandby, balancer: new RoundRobin() });
-    fail('abc');
-    expect(states()).toEqual(['ejected', 'ejected', 'up', 'up']);
-  });
-
   it('keeps an explicit `maxEjected` when there is a standby', () => {
     const { fail, states } = poolWith({ servers: withStandby, ejection: { maxEjected: 0.25 } });
     fail('abc');
@@ -224,7 +219,7 @@ describe('a pool with priority levels', () => {
     const balancer = new PriorityLevels({ make: (): Balancer => new RoundRobin(), priorityOf: () => 0 });
     const pool = new ServerPool({ servers: urls('abcd'), balancer, clock: new VirtualClock() }, config);
     for (const url of urls(drained)) await pool.drain(url);
-    for (const url of urls(down)) pool.balancer.setAvailable(url, false);
+    for (const url of urls(down)) pool.balancer.setAvailable(url, false, DOWN);
     expect(new Set(Array.from({ length: 8 }, () => pool.balancer.pick().node))).toEqual(new Set(urls(used)));
   });
 

@@ -143,9 +143,9 @@ describe.each(['reverseProxy', 'balancedFetch'])('%s', (kind) => {
       expect((await send(user)).status).toBe(503);
     });
 
-    it('keeps a burst on the server of its session with `waitWhenFull`', async () => {
+    it('keeps a burst on the server of its session', async () => {
       const balancer = new ConnectionLimits(new LeastConnections(), { maxPerNode: 1 });
-      const { ask } = await start(kind, { balancer, sticky: { ...sticky, waitWhenFull: true } });
+      const { ask } = await start(kind, { balancer, sticky: { ...sticky } });
       expect(new Set(await Promise.all(Array.from({ length: 9 }, () => ask(user)))).size).toBe(1);
     });
   });

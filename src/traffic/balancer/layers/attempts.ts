@@ -16,13 +16,13 @@ import { backOffMs, checkSignal, recordLastError, sleep, type BackOff } from '..
 import { ReturnedFailure } from '../../resilience/http-answers.ts';
 import { RetryBudget } from '../../resilience/retry-budget.ts';
 import { isNotYet, isOutOfTime, isOwnFault } from '../../resilience/verdict.ts';
-import type { Balancer, Lease, RequestResult } from '../balancer.ts';
+import type { Balancer, Lease, RequestResult, PickView } from '../balancer.ts';
 import { checkBalancer } from '../checks.ts';
-import { withView, type PickView } from '../pick-view.ts';
+import { pickWithView } from '../pick-view.ts';
 import { hasUntried, mayReachAnother } from './outage.ts';
 import { QueueTime } from './queue-time.ts';
 import { queues } from './server-queue.ts';
-import type { CookiePick } from './sessions/cookie-sessions.ts';
+import type { CookiePick, CookieSessions } from './sessions/cookie-sessions.ts';
 
 /** One attempt to send a request. */
 export interface Attempt {
@@ -387,7 +387,7 @@ export class AttemptTracker<Context> {
     const { signal, deadline } = this.rules;
     const limit = { signal, ...(deadline !== undefined && { timeoutMs: Math.max(1, Math.ceil(this.remainingMs)) }) };
     const queue = this.unreachable.size === 0 ? undefined : queues.get(this.balancer);
-    if (queue !== undefined) return this.#queueTime.measure(queue.acquire(() => this.pickReachable(), limit));
+    if (queue !== undefined) return this.#queueTime.measure(queue.acquire((view) => this.pickReachable(view), limit));
     const waiting = this.balancer.acquire?.(this.#context, limit);
     const lease = await (waiting ? this.#queueTime.measure(waiting) : this.balancer.pick(this.#context));
     this.recordAttempt(lease.node);
@@ -399,12 +399,12 @@ export class AttemptTracker<Context> {
    * are never full, so they would otherwise get every retry. They are picked only if there is no other server to wait
    * for.
    */
-  pickReachable(): Lease {
+  pickReachable(view?: PickView): Lease {
     try {
-      return this.#pick({ excluded: this.unreachable });
+      return this.#pick({ ...view, excluded: this.unreachable });
     } catch (error) {
       if (isQuorateError(error, 'overloaded')) throw error;
-      return this.#pick({ excluded: new Set() });
+      return this.#pick({ ...view, excluded: new Set() });
     }
   }
 
@@ -435,7 +435,9 @@ export class AttemptTracker<Context> {
   /** Picks the server for a retry or hedge, and records the attempt. */
   #pick(view: PickView): Lease {
     const retryView = { ...view, isRetry: true, unreachable: this.unreachable };
-    const lease = withView(this.balancer, retryView, () => this.balancer.pick(this.#context));
+    const lease =
+      (this.balancer as Partial<Pick<CookieSessions<Context>, 'pickInView'>>).pickInView?.(this.#context, retryView) ??
+      pickWithView(this.balancer, this.#context, retryView);
     this.recordAttempt(lease.node);
     return lease;
   }

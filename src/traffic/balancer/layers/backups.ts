@@ -1,8 +1,8 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkBoolean, checkOptions } from '../../../base/core/options.ts';
-import type { Lease } from '../balancer.ts';
+import type { Lease, PickView } from '../balancer.ts';
 import { checkFunction } from '../checks.ts';
-import { withView } from '../pick-view.ts';
+import { pickNodeWithView } from '../pick-view.ts';
 import type { Group } from './group.ts';
 import { Grouped, isLease, type GroupedOptions } from './grouped.ts';
 
@@ -51,13 +51,12 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
    *
    * @throws NoNodeError if no server is available; OverloadedError if the available servers are full
    */
-  pick(context: Context): Lease {
-    const found = this.attempt(this.group(false), context);
+  pick(context: Context, view?: PickView): Lease {
+    const found = this.attempt(this.group(false), context, view);
     if (isLease(found)) return found;
     const backups = this.group(true);
-    const lease =
-      backups && !this.#all ? withView(backups.balancer, this.pickView, () => this.#pickFirst(backups)) : undefined;
-    return lease ?? this.pickFromFirst([backups, this.group(false)], context);
+    const lease = backups && !this.#all ? this.#pickFirst(backups, view) : undefined;
+    return lease ?? this.pickFromFirst([backups, this.group(false)], context, view);
   }
 
   /** Returns the server's group key: `true` for backups, and `false` for primary servers. @internal */
@@ -71,11 +70,11 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
   protected changed(): void {}
 
   /** Leases the first backup that can take the request. For falling back, each backup counts as a group of its own. */
-  #pickFirst(backups: Group<boolean, Context>): Lease | undefined {
+  #pickFirst(backups: Group<boolean, Context>, view: PickView | undefined): Lease | undefined {
     for (const node of backups.healthy()) {
-      const lease = backups.stateOf(node)!.available ? backups.balancer.pickNode(node) : undefined;
+      const lease = backups.stateOf(node)!.available ? pickNodeWithView(backups.balancer, node, view) : undefined;
       if (lease !== undefined) return lease;
-      this.checkMayLeave(backups, [node]);
+      this.checkMayLeave(backups, [node], view);
     }
     return undefined;
   }

@@ -1,4 +1,4 @@
-import type { Balancer, Lease } from '../balancer.ts';
+import type { Balancer, Lease, PickView } from '../balancer.ts';
 import type { Group } from './group.ts';
 import { Grouped, isLease } from './grouped.ts';
 
@@ -16,10 +16,10 @@ export class ByPriority<Context> extends Grouped<number, Context> {
     super(createBalancer, true);
   }
 
-  pick(context: Context): Lease {
+  pick(context: Context, view?: PickView): Lease {
     this.#levels ??= [...this.groups].sort((a, b) => a.key - b.key);
-    const found = this.attempt(this.#levels[0], context);
-    return isLease(found) ? found : this.pickFromFirst(this.#levels, context);
+    const found = this.attempt(this.#levels[0], context, view);
+    return isLease(found) ? found : this.pickFromFirst(this.#levels, context, view);
   }
 
   protected keyOf(node: string): number {

@@ -9,7 +9,7 @@ import { InvalidOptionError, isQuorateError, OverloadedError } from '../../../ba
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { checkClock } from '../../../base/core/system.ts';
 import type { WaitOptions } from '../../resilience/policy.ts';
-import { observeLease, type Balancer, type Lease } from '../balancer.ts';
+import { observeLease, type Balancer, type Lease, type PickView } from '../balancer.ts';
 import { EJECTED, FULL, MAINTENANCE, type Reasons } from '../reasons.ts';
 import { Layer, forbidInside, walkLayers } from './layer.ts';
 import { queues, ServerQueue } from './server-queue.ts';
@@ -89,13 +89,13 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
    *
    * @throws NoNodeError; OverloadedError when all available servers are full
    */
-  override pick(context: Context): Lease {
+  override pick(context: Context, view?: PickView): Lease {
     try {
-      return super.pick(context);
+      return super.pick(context, view);
     } catch (error) {
-      if (!isQuorateError(error, 'no-node') || !this.#isAnyFull()) throw error;
+      if (!isQuorateError(error, 'no-node') || !this.#isAnyFull(view)) throw error;
       const overload = new OverloadedError('every server', this.#maxPerNode, { cause: error });
-      throw tagWithWaitKey(overload, { except: this.pickView?.excluded });
+      throw tagWithWaitKey(overload, { except: view?.excluded });
     }
   }
 
@@ -107,11 +107,11 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
    * signal's reason if it aborts
    */
   acquire(context: Context, options: WaitOptions = {}): Promise<Lease> {
-    return this.#queue.acquire(() => this.pick(context), options);
+    return this.#queue.acquire((view) => this.pick(context, view), options);
   }
 
-  override add(node: string, weight?: number): void {
-    super.add(node, weight);
+  override add(node: string, weight?: number, isRescaling?: boolean): void {
+    super.add(node, weight, isRescaling);
     this.#queue.serveSoon();
   }
 
@@ -121,8 +121,8 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     return removed;
   }
 
-  override setAvailable(node: string, available: boolean): void {
-    super.setAvailable(node, available);
+  override setAvailable(node: string, available: boolean, reasons?: number): void {
+    super.setAvailable(node, available, reasons);
     this.#queue.serveSoon();
   }
 
@@ -172,11 +172,11 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   }
 
   /** Whether any server that the request could use is merely full. If so, the request can wait for that server. */
-  #isAnyFull(): boolean {
+  #isAnyFull(view: PickView | undefined): boolean {
     for (const node of this.#fullNodes) {
       const { weight = 0, reasons = 0 } = this.innerStateOf(node) ?? {};
       // Ignore ejection: once an ejected server has capacity, it can be picked as a last resort.
-      if (weight > 0 && (reasons & ~EJECTED) === FULL && !this.pickView?.excluded.has(node)) return true;
+      if (weight > 0 && (reasons & ~EJECTED) === FULL && !view?.excluded.has(node)) return true;
     }
     return false;
   }

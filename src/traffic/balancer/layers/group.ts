@@ -2,6 +2,7 @@ import type { Balancer, NodeState } from '../balancer.ts';
 import { DOWN, DRAINED, EJECTED, FULL, isUp, MAINTENANCE, setReasons, STARTING } from '../reasons.ts';
 import type { Reasons, ServerState } from '../reasons.ts';
 import { effectiveState } from './effective-state.ts';
+import type { Layer } from './layer.ts';
 
 /** A server's weight and availability as set by the user or by an enclosing layer. */
 interface GroupServer {
@@ -132,12 +133,18 @@ export class Group<Key, Context> {
   }
 
   /** Adds a server, or changes its weight. If this throws, nothing has changed. @throws InvalidOptionError */
-  add(node: string, weight: number, available: boolean, slowStartFraction = 1, reasons = available ? 0 : DOWN): void {
-    this.balancer.add(node, weight);
+  add(node: string, weight: number, reasons: Reasons, slowStartFraction = 1, isRescaling = false): void {
+    (this.balancer as Layer<Context>).add(node, weight, isRescaling);
     const before = this.#servers.get(node);
     if (before !== undefined) this.#adjustCounts(before, -1);
     const wasDown = before?.wasDown ?? !isUp(reasons);
-    const state = { weight, available, reasons, wasDown, slowStartFraction: Math.ceil(128 * slowStartFraction) / 128 };
+    const state = {
+      weight,
+      available: reasons === 0,
+      reasons,
+      wasDown,
+      slowStartFraction: Math.ceil(128 * slowStartFraction) / 128,
+    };
     this.#servers.set(node, state);
     this.#adjustCounts(state, 1);
     this.#updateEstablished();
@@ -154,16 +161,15 @@ export class Group<Key, Context> {
   }
 
   /**
-   * Marks a server as available or down. Returns whether its state changed, ignoring whether it is full or excluded
+   * Sets why a server cannot be picked. Returns whether its state changed, ignoring whether it is full or excluded
    * from one request.
    */
-  setAvailable(node: string, available: boolean, cause = DOWN): boolean {
+  setReasons(node: string, reasons: Reasons): boolean {
     const state = this.#servers.get(node);
-    const reasons = available ? 0 : cause;
     if (state === undefined || state.reasons === reasons) return false;
     const changedReasons = state.reasons ^ reasons;
     this.#adjustCounts(state, -1);
-    state.available = available;
+    state.available = reasons === 0;
     state.reasons = reasons;
     state.wasDown ||= !isUp(reasons) && (reasons & STARTING) === 0;
     this.#adjustCounts(state, 1);

@@ -7,13 +7,13 @@ import { InvalidOptionError, isQuorateError, OverloadedError, type QuorateError 
 import { checkBoolean } from '../../../base/core/options.ts';
 import { hashKey32, type Key as HashKey } from '../../../base/hashing/key.ts';
 import { derive32 } from '../../../base/hashing/mix.ts';
-import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.ts';
+import { NoNodeError, type Balancer, type Lease, type NodeState, type PickView } from '../balancer.ts';
 import { checkFunction, checkNode, isEmpty } from '../checks.ts';
-import { withView, type PickView } from '../pick-view.ts';
-import { pendingReasons, type ServerState } from '../reasons.ts';
+import { pickNodeWithView, pickWithView } from '../pick-view.ts';
+import { readReasons, type ServerState } from '../reasons.ts';
 import { Group } from './group.ts';
-import { isRescaling, LayerOrderError, walkLayers, type Layer } from './layer.ts';
-import { awaitedGroupOf, shareQueue } from './server-queue.ts';
+import { LayerOrderError, walkLayers, type Layer } from './layer.ts';
+import { shareQueue } from './server-queue.ts';
 import { tagWithWaitKey, waitsForOneServer } from './wait-keys.ts';
 
 /**
@@ -82,8 +82,6 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   slowStartFractionOf: (node: string) => number = () => 1;
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
-  /** The restrictions on the pick in progress, such as servers to exclude. @internal */
-  pickView: PickView | undefined;
   readonly #waitsWhenFull: boolean;
   /** The outermost strategy in `#sampleBalancer` that routes by a request's key, if any. */
   readonly #keyedStrategy: HasAffinity<Context> | undefined;
@@ -109,7 +107,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   /** Chooses a group, and a server in it. @throws NoNodeError, or an error that servers are full */
-  abstract pick(context: Context): Lease;
+  abstract pick(context: Context, view?: PickView): Lease;
   /** Returns the group key of a server. @throws InvalidOptionError if the key is invalid @internal */
   protected abstract keyOf(node: string): Key;
   /**
@@ -140,9 +138,9 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    *
    * @internal
    */
-  protected get keptGroup(): Group<Key, Context> | undefined {
+  protected keptGroup(view: PickView | undefined): Group<Key, Context> | undefined {
     if (!this.#waitsWhenFull) return undefined;
-    const [node = ''] = this.pickView?.allowsLastResort === false ? this.pickView.excluded : [awaitedGroupOf()];
+    const [node = ''] = view?.allowsLastResort === false ? view.excluded : [view?.awaitedGroupOf];
     const group = this.#groupOf.get(node);
     return group?.available ? group : undefined;
   }
@@ -172,11 +170,11 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    * @throws if the request must not leave the group; see {@link Grouped.checkMayLeave}
    * @internal
    */
-  protected attempt(group: Group<Key, Context> | undefined, context: Context): GroupResult {
+  protected attempt(group: Group<Key, Context> | undefined, context: Context, view: PickView | undefined): GroupResult {
     if (group === undefined) return undefined;
     // Skip a group without free servers. Its `pick` would throw, and creating an error is slow.
-    const found = group.free === 0 && !group.panics ? undefined : this.#tryPick(group.balancer, context);
-    if (!isLease(found)) this.checkMayLeave(group, group.healthy(), found);
+    const found = group.free === 0 && !group.panics ? undefined : this.#tryPick(group.balancer, context, view);
+    if (!isLease(found)) this.checkMayLeave(group, group.healthy(), view, found);
     return found;
   }
 
@@ -188,9 +186,14 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    * @throws OverloadedError if a server is only full; NoNodeError for a hedge
    * @internal
    */
-  protected checkMayLeave(group: Group<Key, Context>, nodes: Iterable<string>, overload?: QuorateError): void {
+  protected checkMayLeave(
+    group: Group<Key, Context>,
+    nodes: Iterable<string>,
+    view: PickView | undefined,
+    overload?: QuorateError,
+  ): void {
     if (!this.#waitsWhenFull) return;
-    const { excluded, allowsLastResort } = this.pickView ?? {};
+    const { excluded, allowsLastResort } = view ?? {};
     for (const node of nodes) {
       if (allowsLastResort === false) throw new NoNodeError(this.#groupOf.size);
       if (excluded?.has(node) || !(overload ?? group.isFull(node))) continue;
@@ -205,12 +208,20 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    * @throws OverloadedError if a group is full, or else NoNodeError
    * @internal
    */
-  protected pickFromFirst(groups: Iterable<Group<Key, Context> | undefined>, context: Context): Lease {
-    return this.firstLease(this.#attemptEach(groups, context));
+  protected pickFromFirst(
+    groups: Iterable<Group<Key, Context> | undefined>,
+    context: Context,
+    view: PickView | undefined,
+  ): Lease {
+    return this.firstLease(this.#attemptEach(groups, context, view));
   }
 
-  *#attemptEach(groups: Iterable<Group<Key, Context> | undefined>, context: Context): Generator<GroupResult> {
-    for (const group of groups) yield this.attempt(group, context);
+  *#attemptEach(
+    groups: Iterable<Group<Key, Context> | undefined>,
+    context: Context,
+    view: PickView | undefined,
+  ): Generator<GroupResult> {
+    for (const group of groups) yield this.attempt(group, context, view);
   }
 
   /** Returns the first lease of lazily made attempts. @throws OverloadedError if a group is full, or else NoNodeError @internal */
@@ -251,17 +262,17 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    * Adds a server, or changes its weight. Its group is looked up again, and the server moves if that has changed.
    *
    * @param weight - its share relative to others, from 0. Default: 1
+   * @param isRescaling - set by an enclosing layer whose `factor` has changed. The server then keeps its group
    * @throws InvalidOptionError
    */
-  add(node: string, weight = 1): void {
+  add(node: string, weight = 1, isRescaling = false): void {
     checkNode(node, weight);
     const before = this.#groupOf.get(node);
-    // Keep the group if an outer layer is only rescaling the weight. Discovery may have just dropped the server, and
-    // then the user's callback could not find its group.
-    const key = before && isRescaling(node) ? before.key : this.keyOf(node);
+    // Discovery may have just dropped a server that is rescaled, and then the user's callback could not find its group.
+    const key = before && isRescaling ? before.key : this.keyOf(node);
     const group = this.#groups.get(key) ?? new Group(key, this.#createBalancer());
     const reasons = before?.stateOf(node)?.reasons ?? 0;
-    group.add(node, weight, reasons === 0, this.slowStartFractionOf(node), reasons);
+    group.add(node, weight, reasons, this.slowStartFractionOf(node), isRescaling);
     this.#groups.set(key, group);
     this.#groupOf.set(node, group);
     if (before === undefined) this.revision++;
@@ -278,33 +289,28 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     return true;
   }
 
-  setAvailable(node: string, available: boolean): void {
-    checkBoolean('available', available);
+  setAvailable(node: string, available: boolean, reasons?: number): void {
+    reasons = readReasons(available, reasons);
     const group = this.#groupOf.get(node);
-    if (group?.setAvailable(node, available, pendingReasons(node))) this.changed(group);
+    if (group?.setReasons(node, reasons)) this.changed(group);
   }
 
   /** Picks this server if it is available, in any group, even with weight 0. */
-  pickNode(node: string): Lease | undefined {
+  pickNode(node: string, view?: PickView): Lease | undefined {
     const group = this.#groupOf.get(node);
-    if (group === undefined || !(group.stateOf(node)!.available || node === this.pickView?.lastResort))
-      return undefined;
-    return withView(group.balancer, this.pickView, () => group.balancer.pickNode(node));
+    if (group === undefined || !(group.stateOf(node)!.available || node === view?.lastResort)) return undefined;
+    return pickNodeWithView(group.balancer, node, view);
   }
 
-  #tryPick(balancer: Balancer<Context>, context: Context): GroupResult {
+  #tryPick(balancer: Balancer<Context>, context: Context, view: PickView | undefined): GroupResult {
     try {
-      return this.pickView === undefined ? balancer.pick(context) : this.#pickWithView(balancer, context);
+      return pickWithView(balancer, context, view);
     } catch (error) {
       if (isQuorateError(error, 'no-node')) return undefined;
       // A request whose key belongs to a full server waits for that server, not for its group.
       if (isQuorateError(error, 'overloaded') && !waitsForOneServer(error)) return error;
       throw error;
     }
-  }
-
-  #pickWithView(balancer: Balancer<Context>, context: Context): Lease {
-    return withView(balancer, this.pickView, () => balancer.pick(context));
   }
 
   #removeFromGroup(group: Group<Key, Context>, node: string): void {

@@ -76,10 +76,10 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   }
 
   /** Adds a server, to the source's health checks too, or changes its weight. @throws InvalidOptionError */
-  override add(node: string, weight?: number): void {
+  override add(node: string, weight?: number, isRescaling?: boolean): void {
     const isNew = !this.has(node);
     try {
-      super.add(node, weight);
+      super.add(node, weight, isRescaling);
     } catch (error) {
       if (isNew) this.remove(node);
       throw error;

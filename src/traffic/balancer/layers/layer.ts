@@ -3,11 +3,10 @@
  * start, by blocking servers or scaling their weights. Layers can be nested.
  */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkBoolean } from '../../../base/core/options.ts';
-import type { Balancer, Lease, NodeState } from '../balancer.ts';
+import type { Balancer, Lease, NodeState, PickView } from '../balancer.ts';
 import { checkEmpty, checkNode } from '../checks.ts';
-import { withView, type PickView } from '../pick-view.ts';
-import { isUp, MAINTENANCE, pendingReasons, setReasons, type Reasons, type ServerState } from '../reasons.ts';
+import { pickNodeWithView, pickWithView, takesViews } from '../pick-view.ts';
+import { isUp, MAINTENANCE, readReasons, setReasons, type Reasons, type ServerState } from '../reasons.ts';
 import { effectiveState } from './effective-state.ts';
 import { shareQueue } from './server-queue.ts';
 
@@ -20,20 +19,13 @@ interface LayerServer {
   readonly inner: { weight: number; reasons: Reasons };
 }
 
-/** The server whose weight a layer is currently rescaling through the inner balancer's `add`, if any. */
-let rescaledNode: string | undefined;
-
-/** Whether the `add` call in progress only applies a layer's `factor` to this server. */
-export function isRescaling(node: string): boolean {
-  return node === rescaledNode;
-}
-
 /**
  * A balancer that wraps another one, and can override the availability and weight of servers. A server can be picked
  * only if every layer allows it, and its weight is multiplied by each layer's factor. Add servers to the outermost
  * layer. If a `ConnectionLimits` is inside, the layer has the optional method `acquire` of `Balancer`.
  *
- * To write your own layer, override the `protected` methods, and call `tell` when their results change.
+ * To write your own layer, override the `protected` methods, and call `tell` when their results change. If
+ * you override a public method, pass all its arguments on to `super`.
  *
  * @typeParam Context - the context of the inner balancer
  */
@@ -44,8 +36,6 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   readonly judgesHealth: boolean = false;
   /** Whether this layer remembers the server of each session. @internal */
   readonly remembersNodes: boolean = false;
-  /** The restrictions on the pick in progress, such as servers to exclude. @internal */
-  pickView: PickView | undefined;
   /** Called after this layer has updated a server in the inner balancer. @internal */
   onInnerUpdated: (() => void) | undefined;
   /** Incremented whenever a server is added or removed. @internal */
@@ -120,22 +110,14 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     const state = this.#servers.get(node);
     if (state === undefined) return;
     const weight = state.weight * this.factor(node);
-    if (weight !== state.inner.weight) {
-      const outerNode = rescaledNode;
-      rescaledNode = node;
-      try {
-        this.#setInnerWeight(node, state, weight);
-      } finally {
-        rescaledNode = outerNode;
-      }
-    }
+    if (weight !== state.inner.weight) this.#setInnerWeight(node, state, weight, true);
     state.inner.reasons = state.reasons | (this.allows(node) ? 0 : this.ownReasonBit(node));
     setReasons(this.inner, node, state.inner.reasons);
     this.onInnerUpdated?.();
   }
 
-  #setInnerWeight(node: string, state: LayerServer, weight: number): void {
-    this.inner.add(node, weight);
+  #setInnerWeight(node: string, state: LayerServer, weight: number, isRescaling: boolean): void {
+    (this.inner as Layer<Context>).add(node, weight, isRescaling);
     state.inner.weight = weight;
   }
 
@@ -163,28 +145,17 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     return effectiveState(this.inner, node) ?? this.#servers.get(node)?.inner;
   }
 
-  /** Runs `pick` with the restrictions of `pickView` applied to the inner balancer. @internal */
-  withInnerView<T>(pick: () => T): T {
-    // A custom strategy is restricted by temporarily marking servers as unavailable. Update first, so that the update
-    // cannot overwrite those marks.
-    this.update();
-    const { excluded = [], lastResort = '' } = this.pickView ?? {};
-    const reasonsOf = (node: string): Reasons | undefined => this.#servers.get(node)?.inner.reasons;
-    const before = [...excluded, lastResort].map((node) => [node, reasonsOf(node)] as const);
-    try {
-      return withView(this.inner, this.pickView, pick);
-    } finally {
-      // For a custom strategy, `withView` resets these servers to their state before the pick. Reapply any change that
-      // this layer made during the pick.
-      for (const [node, reasons] of before) if (reasonsOf(node) !== reasons) this.tell(node);
-    }
-  }
-
-  add(node: string, weight = 1): void {
+  /**
+   * Adds a server, or changes its weight.
+   *
+   * @param isRescaling - set by an enclosing layer whose `factor` has changed. A subclass must pass it on unchanged
+   * @throws InvalidOptionError
+   */
+  add(node: string, weight = 1, isRescaling = false): void {
     checkNode(node, weight);
     const state = this.#servers.get(node);
     if (state !== undefined) {
-      this.#setInnerWeight(node, state, weight * this.factor(node));
+      this.#setInnerWeight(node, state, weight * this.factor(node), isRescaling);
       state.weight = weight;
       return;
     }
@@ -203,8 +174,8 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     return true;
   }
 
-  setAvailable(node: string, available: boolean): void {
-    const reasons = checkBoolean('available', available) ? 0 : pendingReasons(node);
+  setAvailable(node: string, available: boolean, reasons?: number): void {
+    reasons = readReasons(available, reasons);
     const state = this.#servers.get(node);
     if (state === undefined || state.reasons === reasons) return;
     const before = state.reasons;
@@ -215,11 +186,11 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     this.tell(node);
   }
 
-  pick(context: Context): Lease {
+  pick(context: Context, view?: PickView): Lease {
     this.update();
     const { revision } = this.inner as Partial<Layer>;
     if (revision !== this.#checkedRevision || this.#servers.size === 0) this.#checkInnerServers(revision);
-    return this.given(this.#pickLastResort() ?? this.inner.pick(context));
+    return this.given(view === undefined ? this.inner.pick(context) : this.#pickInView(context, view));
   }
 
   /** Refuses servers that were added to the inner balancer, since this layer would have no effect on them. */
@@ -230,19 +201,16 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     this.#checkedRevision = revision;
   }
 
-  /**
-   * Picks the ejected server that the request may use as a last resort, if any. Strategies never choose an ejected
-   * server, so the innermost layer requests it by name.
-   */
-  #pickLastResort(): Lease | undefined {
-    const node = this.pickView?.lastResort;
-    if (node === undefined || this.inner instanceof Layer || !('pickView' in this.inner)) return undefined;
-    return this.inner.pickNode(node);
+  #pickInView(context: Context, view: PickView): Lease {
+    const { inner } = this;
+    // Strategies never choose an ejected server, so the innermost layer requests the last resort by name.
+    const node = takesViews(inner) && !(inner instanceof Layer) ? view.lastResort : undefined;
+    return (node === undefined ? undefined : pickNodeWithView(inner, node, view)) ?? pickWithView(inner, context, view);
   }
 
-  pickNode(node: string): Lease | undefined {
+  pickNode(node: string, view?: PickView): Lease | undefined {
     this.update();
-    const lease = this.inner.pickNode(node);
+    const lease = pickNodeWithView(this.inner, node, view);
     return lease && this.given(lease);
   }
 }

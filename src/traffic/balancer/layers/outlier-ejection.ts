@@ -6,8 +6,7 @@
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { checkBoolean, checkOptions } from '../../../base/core/options.ts';
 import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/outlier-detector.ts';
-import { observeLease, type Balancer, type Lease } from '../balancer.ts';
-import { withView, type PickView } from '../pick-view.ts';
+import { observeLease, type Balancer, type Lease, type PickView } from '../balancer.ts';
 import { EJECTED, MAINTENANCE, type Reasons } from '../reasons.ts';
 import { isUsable } from './effective-state.ts';
 import { OUTRUN_WHILE_HUNG } from './hang-watch.ts';
@@ -97,13 +96,13 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   }
 
   /** Picks a server that is not ejected, or an ejected one if no other is left. @throws NoNodeError */
-  override pick(context: Context): Lease {
+  override pick(context: Context, view?: PickView): Lease {
     try {
-      return super.pick(context);
+      return super.pick(context, view);
     } catch (error) {
       const lease =
         this.#offersLastResort && isNoServerError(error)
-          ? this.#pickEjected(context, this.pickView ?? { excluded: new Set() })
+          ? this.#pickEjected(context, view ?? { excluded: new Set() })
           : undefined;
       if (lease === undefined) throw error;
       return lease;
@@ -114,7 +113,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
    * Picks an ejected server as a last resort, rotating through the ejected servers. Returns undefined if any other
    * server is usable, even one that is currently full.
    */
-  readonly #pickEjected = (context: Context, view: PickView): Lease | undefined => {
+  #pickEjected(context: Context, view: PickView): Lease | undefined {
     if (this.#ejected.size === 0 || view.allowsLastResort === false) return undefined;
     if (this.nodes.some((node) => !view.excluded.has(node) && isUsable(this, node))) return undefined;
     for (const [node, probation] of [...this.#ejected]) {
@@ -123,13 +122,13 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
       this.#ejected.delete(node);
       this.#ejected.set(node, probation);
       try {
-        return withView(this, { ...view, lastResort: node }, () => super.pick(context));
+        return super.pick(context, { ...view, lastResort: node });
       } catch (error) {
         if (!isNoServerError(error)) throw error;
       }
     }
     return undefined;
-  };
+  }
 
   /** Whether an overridden `allows` would let the server be picked if it were not ejected. */
   #subclassAllows(node: string): boolean {

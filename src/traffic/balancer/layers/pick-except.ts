@@ -1,7 +1,7 @@
 import { checkList } from '../../../base/core/options.ts';
 import type { Balancer, Lease } from '../balancer.ts';
 import { checkBalancer } from '../checks.ts';
-import { withView, type TakesView } from '../pick-view.ts';
+import { pickWithView } from '../pick-view.ts';
 
 /**
  * Picks a server other than the given ones, for example to retry a failed request. Hashing moves on to the next
@@ -16,11 +16,7 @@ export function pickExcept<Context>(
   ...args: [Iterable<string>] | [Context, Iterable<string>]
 ): Lease {
   const [context, except] = (args.length === 1 ? [undefined, args[0]] : args) as [Context, Iterable<string>];
-  // A custom layer may call this in the middle of another pick. Keep that pick's restrictions (`pickView`): its
-  // excluded servers, and the ejected server that it may use as a last resort.
-  const { pickView } = checkBalancer('balancer', balancer, 'pick') as Partial<TakesView>;
-  const excluded = new Set([...checkList('except', except, 'names'), ...(pickView?.excluded ?? [])]);
-  if (excluded.size === 0) return balancer.pick(context);
-  const lastResort = excluded.has(pickView?.lastResort ?? '') ? undefined : pickView?.lastResort;
-  return withView(balancer, { ...pickView, excluded, lastResort }, () => balancer.pick(context));
+  checkBalancer('balancer', balancer, 'pick');
+  const excluded = new Set(checkList('except', except, 'names'));
+  return pickWithView(balancer, context, excluded.size === 0 ? undefined : { excluded });
 }

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptions } from '../../../base/core/options.ts';
 import { systemRandom } from '../../../base/core/system.ts';
-import type { Lease } from '../balancer.ts';
+import type { Lease, PickView } from '../balancer.ts';
 import { checkFunction, drawRandom } from '../checks.ts';
 import type { Group } from './group.ts';
 import { Grouped, isLease, MAX_CHOICES, type GroupedOptions } from './grouped.ts';
@@ -88,17 +88,17 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
    *
    * @throws NoNodeError if no server is available; OverloadedError if the available servers are full
    */
-  pick(context: Context): Lease {
+  pick(context: Context, view?: PickView): Lease {
     this.#refresh();
     const share = this.#localShare;
     const random = share === 1 ? undefined : this.randomFor(context, this.#random);
     const drawn = drawRandom(random ?? this.#random);
     const zone =
       drawn < share ? this.group(this.#zone) : chooseByWeight(this.#otherZones, (drawn - share) / (1 - share));
-    const found = this.attempt((share < 1 && this.keptGroup) || zone, context);
+    const found = this.attempt((share < 1 && this.keptGroup(view)) || zone, context, view);
     return isLease(found)
       ? found
-      : this.pickFromFirst(this.#fallbackOrder(random ?? this.randomFor(context, this.#random)), context);
+      : this.pickFromFirst(this.#fallbackOrder(random ?? this.randomFor(context, this.#random)), context, view);
   }
 
   /** Groups servers by zone. @internal */

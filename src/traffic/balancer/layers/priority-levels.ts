@@ -1,6 +1,6 @@
 import { checkNumber, checkOptions } from '../../../base/core/options.ts';
 import { systemRandom } from '../../../base/core/system.ts';
-import type { Lease } from '../balancer.ts';
+import type { Lease, PickView } from '../balancer.ts';
 import { checkFunction, drawRandom } from '../checks.ts';
 import type { Group } from './group.ts';
 import { Grouped, isLease, type GroupedOptions } from './grouped.ts';
@@ -104,17 +104,17 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
    *
    * @throws NoNodeError if no server is available; OverloadedError if the available servers are full
    */
-  pick(context: Context): Lease {
-    const kept = this.keptGroup;
+  pick(context: Context, view?: PickView): Lease {
+    const kept = this.keptGroup(view);
     const hasLoad = kept !== undefined && this.#loadDivision.loads[this.#levels.indexOf(kept)]! > 0;
-    const found = this.attempt(hasLoad ? kept : this.#drawLevel(context), context);
+    const found = this.attempt(hasLoad ? kept : this.#drawLevel(context), context, view);
     if (isLease(found)) return found;
-    return this.pickFromFirst(this.#hasTriedAllHealthy() ? this.#levels : this.#fallbacks, context);
+    return this.pickFromFirst(this.#hasTriedAllHealthy(view) ? this.#levels : this.#fallbacks, context, view);
   }
 
   /** Whether the request is a retry or a hedge that has no healthy server left to wait for. */
-  #hasTriedAllHealthy(): boolean {
-    const tried = this.pickView?.excluded;
+  #hasTriedAllHealthy(view: PickView | undefined): boolean {
+    const tried = view?.excluded;
     return tried !== undefined && this.#levels.every((level) => [...level.healthy()].every((node) => tried.has(node)));
   }
 

@@ -10,7 +10,7 @@ import { inMicrotask } from '../../../base/core/microtask.ts';
 import { checkSignal, timerBackup } from '../../../base/waiting/index.ts';
 import type { WaitOptions } from '../../resilience/policy.ts';
 import { WaitingQueue } from '../../resilience/waiting-queue.ts';
-import type { Balancer } from '../balancer.ts';
+import type { Balancer, PickView } from '../balancer.ts';
 import { ANY_SERVER, awaitedGroups, waitKeys } from './wait-keys.ts';
 
 /**
@@ -33,18 +33,11 @@ export function shareQueue<Context>(layer: Balancer<Context>, inner: Balancer<Co
   if (queues.has(layer)) return;
   queues.set(layer, queue);
   if (layer.acquire) return;
-  layer.acquire = (context, options) => queue.acquire(() => layer.pick(context), options);
-}
-
-let currentPick: QueuedPick | undefined;
-
-/** During the pick of a queued request, a server of the group for which it has been waiting. */
-export function awaitedGroupOf(): string | undefined {
-  return currentPick?.groupOf;
+  layer.acquire = (context, options) => queue.acquire((view) => layer.pick(context, view), options);
 }
 
 interface QueuedPick {
-  readonly pick: () => object;
+  readonly pick: (view?: PickView) => object;
   /** The wait key from this request's last failed pick. */
   waitKey?: string | undefined;
   /** A server of the group for which that pick had to wait. */
@@ -81,7 +74,7 @@ export class ServerQueue {
   }
 
   /** Resolves with the result of `pick`, as soon as that finds a free server and no other request is ahead. */
-  async acquire<T extends object>(pick: () => T, options: WaitOptions = {}): Promise<T> {
+  async acquire<T extends object>(pick: (view?: PickView) => T, options: WaitOptions = {}): Promise<T> {
     checkSignal(checkOptionKeys('acquire', options, 'signal timeoutMs priority').signal);
     // Do not refuse the request before it is known whether a server is free for it.
     if (this.#isServeScheduled && this.length >= this.#limit) await Promise.resolve();
@@ -164,17 +157,15 @@ export class ServerQueue {
 
   /** Picks for a request. Returns undefined if the servers that it would take are full. */
   #pickIfFree(request: QueuedPick): object | undefined {
-    currentPick = request;
+    const { groupOf } = request;
     try {
-      return request.pick();
+      return request.pick(groupOf === undefined ? undefined : { excluded: new Set(), awaitedGroupOf: groupOf });
     } catch (error) {
       if (!isQuorateError(error, 'overloaded')) throw error;
       request.waitKey = waitKeys.get(error);
       request.groupOf = awaitedGroups.get(error);
       this.#isSaturated = request.waitKey === ANY_SERVER;
       return undefined;
-    } finally {
-      currentPick = undefined;
     }
   }
 }

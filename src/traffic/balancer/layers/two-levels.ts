@@ -1,8 +1,8 @@
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptions } from '../../../base/core/options.ts';
-import { observeLease, NoNodeError, type Balancer, type Lease } from '../balancer.ts';
+import { observeLease, NoNodeError, type Balancer, type Lease, type PickView } from '../balancer.ts';
 import { checkEmpty, checkFunction, MAX_WEIGHT } from '../checks.ts';
-import { withView } from '../pick-view.ts';
+import { pickWithView } from '../pick-view.ts';
 import { DOWN, FULL, setReasons, type ServerState } from '../reasons.ts';
 import { effectiveState } from './effective-state.ts';
 import type { Group } from './group.ts';
@@ -78,12 +78,12 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
    *
    * @throws NoNodeError if no server is available; OverloadedError if the available servers are full
    */
-  pick(context: Context): Lease {
+  pick(context: Context, view?: PickView): Lease {
     this.#refresh();
-    const groupLease = this.#pickNamed(this.keptGroup?.key) ?? this.#pickGroup(context);
+    const groupLease = this.#pickNamed(this.keptGroup(view)?.key) ?? this.#pickGroup(context, view && new Set());
     if (groupLease === undefined) throw new NoNodeError(this.nodes.length);
-    const found = this.#attemptWith(groupLease, context);
-    return isLease(found) ? found : this.firstLease(this.#fallbacks(groupLease.node, found, context));
+    const found = this.#attemptWith(groupLease, context, view);
+    return isLease(found) ? found : this.firstLease(this.#fallbacks(groupLease.node, found, context, view));
   }
 
   /** Calls `weightOf` for all groups again before the next pick. Call it when its results have changed. */
@@ -92,14 +92,14 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   }
 
   /** Picks this server if it is available and its group can be picked. */
-  override pickNode(node: string): Lease | undefined {
+  override pickNode(node: string, view?: PickView): Lease | undefined {
     this.#refresh();
-    const lease = super.pickNode(node);
+    const lease = super.pickNode(node, view);
     if (lease === undefined) return undefined;
     const { key, available } = this.groupOfNode(node)!;
     const groupLease = this.#groupBalancer.pickNode(key);
     if (groupLease !== undefined) return observeLease(lease, groupLease.done);
-    if (available === 0 && node === this.pickView?.lastResort) return lease;
+    if (available === 0 && node === view?.lastResort) return lease;
     lease.done({ aborted: true });
     return undefined;
   }
@@ -139,10 +139,10 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   }
 
   /** Tries the group that a lease of the group balancer names. That lease ends with the request. */
-  #attemptWith(groupLease: Lease, context: Context): GroupResult {
+  #attemptWith(groupLease: Lease, context: Context, view: PickView | undefined): GroupResult {
     let found: GroupResult;
     try {
-      found = this.attempt(this.group(groupLease.node), context);
+      found = this.attempt(this.group(groupLease.node), context, view);
     } finally {
       if (!isLease(found)) groupLease.done(NOT_SENT);
     }
@@ -150,14 +150,19 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   }
 
   /** Yields the result of the first group, then tries a few more choices of the group balancer, then the rest in order. */
-  *#fallbacks(first: string, firstResult: GroupResult, context: Context): Generator<GroupResult> {
+  *#fallbacks(
+    first: string,
+    firstResult: GroupResult,
+    context: Context,
+    view: PickView | undefined,
+  ): Generator<GroupResult> {
     yield firstResult;
     const tried = new Set([first]);
     let last = first;
     while (tried.size < MAX_CHOICES) {
       const groupLease = this.#pickGroup(context, tried);
       if (groupLease === undefined) return;
-      yield this.#attemptWith(groupLease, context);
+      yield this.#attemptWith(groupLease, context, view);
       if (tried.has(groupLease.node)) return; // a custom group balancer ignores `setAvailable`
       tried.add((last = groupLease.node));
     }
@@ -165,7 +170,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     const next = keys.indexOf(last) + 1;
     for (const key of [...keys.slice(next), ...keys.slice(0, next)]) {
       const groupLease = tried.has(key) ? undefined : this.#pickNamed(key);
-      yield groupLease && this.#attemptWith(groupLease, context);
+      yield groupLease && this.#attemptWith(groupLease, context, view);
     }
   }
 
@@ -178,9 +183,9 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   #pickGroup(context: Context, excluded?: ReadonlySet<string>): Lease | undefined {
     // A retry must not advance the group balancer's weighted schedule. A pick with a `PickView` does not, so pass a
     // view even if it excludes no group. Do not fall back to an ejected group, since the tried groups may only be full.
-    const view = (excluded ?? this.pickView) && { excluded: excluded ?? new Set<string>(), allowsLastResort: false };
+    const view = excluded && { excluded, allowsLastResort: false };
     try {
-      return withView(this.#groupBalancer, view, () => this.#groupBalancer.pick(context));
+      return pickWithView(this.#groupBalancer, context, view);
     } catch (error) {
       if (isQuorateError(error, 'no-node')) return undefined;
       throw error;

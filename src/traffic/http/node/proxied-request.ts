@@ -4,6 +4,7 @@ import { isResourceExhausted } from '../../../base/core/reason.ts';
 import type { RequestResult } from '../../balancer/balancer.ts';
 import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.ts';
 import { isRefusal, REFUSAL } from '../response-times.ts';
+import type { PickView } from '../../balancer/balancer.ts';
 import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.ts';
 import { HttpAttempts, isRepeatable, type RetryableRequest } from '../attempts.ts';
 import { ERROR_FIELD, isFailure } from '../failed-calls.ts';
@@ -107,7 +108,9 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
       this.#headerChanges = requestHeaders?.(this.request);
       this.#responseDeadline = pool.clock.now() + pool.timeoutMs;
       pool.budget.deposit();
-      const picker = sessions && { pick: () => (this.#session = sessions.pick(this)) };
+      const picker = sessions && {
+        pick: (_: unknown, view?: PickView) => (this.#session = sessions.pickInView(this, view)),
+      };
       if (pool.queue !== undefined) {
         this.#queueAbort = new AbortController();
         return this.#sendLater(pool.acquire(this, pool.timeoutMs, this.#queueAbort.signal, picker));

@@ -117,7 +117,7 @@ export class ProxyHost {
           options,
         );
         this.sessions = createSessions(this.pool, sticky);
-        // The cast is safe: a retry uses only `pick` and the inner balancers.
+        // The cast is safe: a retry uses only `pickInView` and the inner balancers.
         if (sticky.whenUnavailable === 'refuse') this.retryBalancer = this.sessions as unknown as Balancer<HttpRequest>;
       }
     } catch (error) {

@@ -1,8 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { observeLease, type Lease, type RequestResult } from '../../balancer/balancer.ts';
+import { observeLease, type Lease, type RequestResult, type PickView } from '../../balancer/balancer.ts';
 import { hasEqualWeights, type Member } from '../../balancer/members.ts';
 import type { SmoothMember } from '../../balancer/nginx-least-connections.ts';
-import { withView } from '../../balancer/pick-view.ts';
 import { replaceNodes } from '../../balancer/replace-nodes.ts';
 import { SmoothWeightedRoundRobin } from '../../balancer/smooth-weighted-round-robin.ts';
 import { ResponseTimes } from '../../http/response-times.ts';
@@ -37,17 +36,17 @@ export class DefaultTcpBalancer extends WeightedLeastBusy {
     this.#clock = clock;
   }
 
-  override pick(): Lease {
+  override pick(_context?: unknown, view?: PickView): Lease {
     const now = this.#clock.now();
     const active = this.active();
     const serversKeepingConnections = active.filter((member) => this.#holdsConnections(member, now));
-    let lease = super.pick();
+    let lease = super.pick(undefined, view);
     // With equal weights, check only the picked server. With unequal weights, check all servers: redirecting only one
     // server's picks to round robin would distort the weighted shares.
     const suspects = hasEqualWeights(active) ? [this.memberOf(lease.node)!] : active;
     if (suspects.some((member) => this.#onlyLooksIdle(member, serversKeepingConnections, now))) {
       lease.done({ aborted: true });
-      lease = this.pickNode(withView(this.#roundRobin, this.pickView, () => this.#roundRobin.pick()).node)!;
+      lease = this.pickNode(this.#roundRobin.pick(undefined, view).node)!;
     }
     const member = this.memberOf(lease.node)!;
     const hangUp = this.#hangUps.get(member);

@@ -5,7 +5,7 @@ import { QuorateError, TimeoutError } from '../../../base/core/errors.ts';
 import { isResourceExhausted, reasonOf } from '../../../base/core/reason.ts';
 import type { Report } from '../../../base/core/report.ts';
 import { onDeadline } from '../../../base/waiting/index.ts';
-import type { Lease } from '../../balancer/balancer.ts';
+import type { Lease, PickView } from '../../balancer/balancer.ts';
 import { ABORTED, ANSWERED, AttemptTracker, FAILED } from '../../balancer/layers/attempts.ts';
 import { createTargetResolver } from '../../health/node/checks.ts';
 import { NoAnswerError, type FailedAttempt } from '../../http/errors.ts';
@@ -65,8 +65,8 @@ export class Tunnel {
   start(): void {
     if (this.#state === 'closed') return;
     const { pool } = this.#host;
-    const pick = (): Lease => {
-      const lease = pool.balancer.pick(this.#client);
+    const pick = (_: Socket, view?: PickView): Lease => {
+      const lease = pool.balancer.pick(this.#client, view);
       this.#attempts.recordAttempt(lease.node);
       return lease;
     };
@@ -98,7 +98,7 @@ export class Tunnel {
   }
 
   /** Waits in the queue of a `ConnectionLimits`. */
-  async #connectWhenFree(pick: () => Lease): Promise<void> {
+  async #connectWhenFree(pick: (client: Socket, view?: PickView) => Lease): Promise<void> {
     this.#serverLease = undefined;
     this.#queueAbort = new AbortController();
     const remainingMs = Math.max(1, Math.ceil(this.#attempts.remainingMs));
@@ -136,7 +136,8 @@ export class Tunnel {
     const giveUp = (): void => this.#fail(new NoAnswerError('a TCP connect', this.#failedAttempts, 'failed'));
     const lease = attempts.tryExtraAttempt(() => attempts.tryOther());
     if (lease !== undefined) this.#connect(this.#host.pool.wrapLease(lease));
-    else if (attempts.reserveQueuedRetry()) this.#connectWhenFree(() => attempts.pickReachable()).catch(giveUp);
+    else if (attempts.reserveQueuedRetry())
+      this.#connectWhenFree((_, view) => attempts.pickReachable(view)).catch(giveUp);
     else giveUp();
   }
 

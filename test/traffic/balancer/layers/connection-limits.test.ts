@@ -46,8 +46,10 @@ describe('ConnectionLimits', () => {
     expect(() => limits.pick()).toThrow(NoNodeError);
   });
 
-  it('skips full nodes when hashing, instead of failing while others are free (haproxy #2893)', () => {
-    const limits = new ConnectionLimits(new ConsistentHashing<string>([], { key: (key) => key }), { maxPerNode: 10 });
+  it('skips full nodes when hashing with bounded loads, instead of failing while others are free (haproxy #2893)', () => {
+    const limits = new ConnectionLimits(new ConsistentHashing<string>([], { key: (key) => key, epsilon: 100 }), {
+      maxPerNode: 10,
+    });
     for (let i = 0; i < 10; i++) limits.add(`n${i}`);
     const nodes = Array.from({ length: 100 }, () => limits.pick('the same key').node);
     expect(new Set(nodes).size).toBe(10);

@@ -12,6 +12,7 @@ import { PriorityLevels, retrying, SessionTable, SlowStart, TwoLevels } from 'qu
 import { allOf, HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
 import { addNodes, onlyAvailable, shares, sweep } from './groups.ts';
+import { DOWN } from '../../../../src/traffic/balancer/reasons.ts';
 
 type Options = { make: () => Balancer; waitWhenFull?: boolean };
 
@@ -129,7 +130,7 @@ describe('with `waitWhenFull`', () => {
       maxQueued: 1,
       clock: new VirtualClock(),
     });
-    const table = new SessionTable(limits, { key: (key) => key, waitWhenFull: true });
+    const table = new SessionTable(limits, { key: (key) => key });
     for (const node of 'ab') table.add(node);
     table.pick('stuck');
     const acquire = (key: string) => (table as Balancer<string>).acquire!(key);
@@ -187,7 +188,7 @@ describe('panic mode', () => {
     const balancer = new ConnectionLimits(levelsOf(), { maxPerNode: 1 });
     addNodes(balancer, 'a', 3);
     balancer.add('b0');
-    for (const node of ['a2', 'b0']) balancer.setAvailable(node, false);
+    for (const node of ['a2', 'b0']) balancer.setAvailable(node, false, DOWN);
     expect([balancer.pick().node, balancer.pick().node].sort()).toEqual(['a0', 'a1']);
     expect(() => balancer.pick()).toThrow(expect.objectContaining({ code: 'overloaded' }));
   });
@@ -195,7 +196,7 @@ describe('panic mode', () => {
   it('lets a retry use an unhealthy level without load once it has tried all healthy servers', async () => {
     const levels = levelsOf();
     for (const node of ['a0', 'a1', 'b0']) levels.add(node);
-    for (const node of ['a1', 'b0']) levels.setAvailable(node, false);
+    for (const node of ['a1', 'b0']) levels.setAvailable(node, false, DOWN);
     const send = (node: string) => (node === 'b0' ? node : Promise.reject(new Error('down')));
     expect(await retrying(levels, send, { idempotent: true, backoffMs: 0 })).toBe('b0');
   });
@@ -289,7 +290,7 @@ describe.each([
       onError() {},
     });
     const balancer = new HealthGate(LAYERS[name]!({ make: roundRobin }), { source: allOf(checks) });
-    const add = (...nodes: string[]) => nodes.forEach((node) => (checks.add(node), balancer.add(node)));
+    const add = (...nodes: string[]) => nodes.forEach((node) => balancer.add(node));
     add('a0', 'a1', 'b0');
     await clock.run(10_000);
     return { balancer, clock, add };
@@ -316,8 +317,8 @@ describe('`PriorityLevels` with servers that have not been healthy yet', () => {
     const levels = levelsOf({ make: () => new LeastConnections() });
     const slowStart = new SlowStart(levels, { windowMs: 100_000, now: () => clock.now() });
     const balancer = new HealthGate(slowStart, { source: allOf(checks) });
-    const add = (...nodes: string[]) => nodes.forEach((node) => (checks.add(node), balancer.add(node)));
-    const remove = (node: string) => (balancer.remove(node), checks.remove(node));
+    const add = (...nodes: string[]) => nodes.forEach((node) => balancer.add(node));
+    const remove = (node: string) => balancer.remove(node);
     return { balancer, levels, clock, down, add, remove };
   }
 

@@ -10,7 +10,7 @@ it('a grouping layer does not ask the strategy of a group whose servers are all 
       return super.pick();
     }
   }
-  const groups = new Backups({ make: () => new Observed(), isBackup: (node) => node === 'spare' });
+  const groups = new Backups({ make: () => new Observed(), isBackup: (node) => node === 'spare', waitWhenFull: false });
   const balancer = new ConnectionLimits(groups, { maxPerNode: 1 });
   for (const node of ['main', 'spare']) balancer.add(node);
   const first = balancer.pick();

@@ -5,7 +5,7 @@ import { RoundRobin } from '../../../../src/traffic/balancer/round-robin.ts';
 
 function groupOf(nodes: string): Group<number, void> {
   const group = new Group<number, void>(0, new RoundRobin());
-  for (const node of nodes) group.add(node, 2, true);
+  for (const node of nodes) group.add(node, 2, 0);
   return group;
 }
 
@@ -16,20 +16,20 @@ describe.each([
   ['down and full', DOWN | FULL, { hosts: 2, available: 1, availableWeight: 2 }, false],
   ['drained', DRAINED, { hosts: 1, available: 1, availableWeight: 2 }, false],
 ])('a group with a server that is %s', (_, reasons, counts, isUsedInPanic) => {
-  it('updates its server counts and weights, and `setAvailable` returns whether its health changed', () => {
+  it('updates its server counts and weights, and `setReasons` returns whether its health changed', () => {
     const group = groupOf('ab');
-    expect(group.setAvailable('a', false, reasons)).toBe(reasons !== FULL);
+    expect(group.setReasons('a', reasons)).toBe(reasons !== FULL);
     expect(group).toMatchObject({ ...counts, totalWeight: 4 });
-    expect(group.setAvailable('a', true)).toBe(reasons !== FULL);
+    expect(group.setReasons('a', 0)).toBe(reasons !== FULL);
   });
 
   it(`${isUsedInPanic ? 'uses' : 'skips'} it in panic mode, whenever it got that state`, () => {
     const group = groupOf('ab');
     const usable = (): string[] => [...'abc'].filter((node) => group.balancer.pickNode(node));
-    group.setAvailable('a', false, reasons);
+    group.setReasons('a', reasons);
     group.panics = true;
-    group.setAvailable('b', false, reasons);
-    group.add('c', 1, false, 1, reasons);
+    group.setReasons('b', reasons);
+    group.add('c', 1, reasons);
     expect(usable()).toEqual(isUsedInPanic ? [...'abc'] : []);
     group.panics = false;
     expect(usable()).toEqual([]);
@@ -39,7 +39,7 @@ describe.each([
 describe("a group's `ready` count", () => {
   it('grows gradually during slow start if all servers are new', () => {
     const group = groupOf('');
-    group.add('a', 1, true, 0.25);
+    group.add('a', 1, 0, 0.25);
     expect(group.ready).toBe(0.25);
   });
 
@@ -48,26 +48,26 @@ describe("a group's `ready` count", () => {
     ['as a fraction if it has been down', DOWN, 1.25],
   ])('includes a server in slow start %s', (_, reasons, ready) => {
     const group = groupOf('ab');
-    group.setAvailable('a', false, reasons);
-    group.setAvailable('a', true);
-    group.add('a', 1, true, 0.25);
+    group.setReasons('a', reasons);
+    group.setReasons('a', 0);
+    group.add('a', 1, 0, 0.25);
     expect(group.ready).toBe(ready);
   });
 
   it("is scaled so that adding new servers does not lower the group's health", () => {
     const group = groupOf('a');
-    group.add('down', 1, false);
-    for (const part of [0.5, 0.25]) group.add('new', 1, true, part);
+    group.add('down', 1, DOWN);
+    for (const part of [0.5, 0.25]) group.add('new', 1, 0, part);
     expect(group.ready / group.hosts).toBe(1.25 / 2);
   });
 });
 
 it('a group is draining only while its healthy servers, even full ones, have weight 0', () => {
   const group = groupOf('ab');
-  group.add('a', 0, false, 1, FULL);
+  group.add('a', 0, FULL);
   expect(group.isDraining).toBe(false);
-  group.setAvailable('b', false);
+  group.setReasons('b', DOWN);
   expect(group.isDraining).toBe(true);
-  group.setAvailable('a', false);
+  group.setReasons('a', DOWN);
   expect(group.isDraining).toBe(false);
 });

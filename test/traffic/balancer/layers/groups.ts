@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { LeastConnections, NoNodeError, RoundRobin, type Balancer, type Lease } from 'quorate/balancer';
+import { LeastConnections, NoNodeError, RoundRobin, type Balancer, type Lease, type PickView } from 'quorate/balancer';
 import {
   HealthGate,
   LayerOrderError,
@@ -11,6 +11,7 @@ import {
 } from 'quorate/balancer/layers';
 import { InvalidOptionError } from 'quorate/core';
 import { events, pickable, play } from '../balancer-suite.ts';
+import { DOWN } from '../../../../src/traffic/balancer/reasons.ts';
 
 /** Creates the layer under test, which groups nodes by their first letter. */
 export interface GroupsTraits {
@@ -39,26 +40,28 @@ export function addNodes(balancer: Balancer, group: string, count: number, weigh
   for (let i = 0; i < count; i++) balancer.add(`${group}${i}`, weight);
 }
 
-/** Makes the first `count` nodes of a group available, and the rest unavailable. */
+/** Makes the first `count` nodes of a group available, and the rest unhealthy. */
 export function onlyAvailable(balancer: Balancer, group: string, count: number): void {
-  balancer.nodes.filter((node) => node.startsWith(group)).forEach((node, i) => balancer.setAvailable(node, i < count));
+  balancer.nodes
+    .filter((node) => node.startsWith(group))
+    .forEach((node, i) => balancer.setAvailable(node, i < count, DOWN));
 }
 
 /** Gives each node at most one request. */
 export class OneRequestPerNode extends LeastConnections {
   readonly #busy = new Set<string>();
 
-  override pick(): Lease {
+  override pick(_context?: unknown, view?: PickView): Lease {
     for (const node of this.nodes) {
-      const lease = this.pickNode(node);
+      const lease = this.pickNode(node, view);
       if (lease !== undefined) return lease;
     }
     throw new NoNodeError(this.nodes.length);
   }
 
-  override pickNode(node: string): Lease | undefined {
+  override pickNode(node: string, view?: PickView): Lease | undefined {
     if (this.#busy.has(node)) return undefined;
-    const lease = super.pickNode(node);
+    const lease = super.pickNode(node, view);
     if (lease === undefined) return undefined;
     this.#busy.add(node);
     const done: Lease['done'] = (result) => {

@@ -24,7 +24,7 @@ import { allOf, HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
 import { catchWarnings } from '../../../support/warnings.ts';
 import { sequence } from '../active-nodes.ts';
-import { events, pickable, play } from '../balancer-suite.ts';
+import { events, pickable, play, withEqualWeights } from '../balancer-suite.ts';
 
 /** A test layer that blocks the nodes in `closed` and multiplies weights by `factors`. */
 class Gate extends Layer {
@@ -310,7 +310,8 @@ describe('HealthGate and OutlierEjection', () => {
     catchWarnings();
     const clock = new VirtualClock();
     const results = [true, true, false]; // and then true
-    const check = (): unknown => (results.shift() === false ? Promise.reject(new Error('refused')) : null);
+    const check = (node: string): unknown =>
+      node === 'b' && results.shift() === false ? Promise.reject(new Error('refused')) : null;
     const source = new HealthChecks({ clock, check, firstCheckWithinMs: 0, jitter: 0 });
     source.add('b');
     await clock.run(3000);
@@ -394,7 +395,7 @@ describe('pickExcept', () => {
   it('picks an eligible, non-excluded node after any events, and leaves eligibility unchanged', async () => {
     const node: fc.Arbitrary<string> = fc.constantFrom('a', 'b', 'c', 'd', 'e');
     await fc.assert(
-      fc.property(events, fc.array(node), (list, except) => {
+      fc.property(events.map(withEqualWeights), fc.array(node), (list, except) => {
         const balancer: Balancer = new HealthGate(new RoundRobin());
         play(balancer, list, () => undefined);
         const eligible = pickable([...list, { type: 'pick' }]).at(-1)!;

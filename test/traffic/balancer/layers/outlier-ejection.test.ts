@@ -104,11 +104,11 @@ describe('OutlierEjection', () => {
   });
 
   it('caps the ejected fraction, without counting nodes that are down for other reasons', () => {
-    const { balancer, fail } = setUp('abcdefghijk'); // two of 11 may be ejected
+    const { balancer, fail } = setUp('abcdefghijk'); // six of 11 may be ejected
     for (const node of 'ab') balancer.setAvailable(node, false);
-    for (const node of 'cdef') fail(node);
+    for (const node of 'cdefghij') fail(node);
     expect(balancer.status().map(({ ejectedUntil }) => ejectedUntil !== null)).toEqual(
-      Array.from('abcdefghijk', (node) => 'cd'.includes(node)),
+      Array.from('abcdefghijk', (node) => 'cdefgh'.includes(node)),
     );
   });
 

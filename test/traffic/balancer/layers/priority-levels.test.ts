@@ -206,7 +206,7 @@ describe('PriorityLevels', () => {
           // Each level has one node here, so the first available level gets all the load.
           const first = hosts.findIndex(([, { available }]) => available);
           if (first !== -1) expect(balancer.levels[first]!.load).toBe(100);
-          expect(balancer.levels.every(({ panics }) => panics === (first === -1))).toBe(true);
+          expect(balancer.levels.some(({ panics }) => panics)).toBe(false);
         }
       }),
     );
@@ -237,7 +237,7 @@ describe('PriorityLevels', () => {
 });
 
 it('full servers neither shift load nor cause panic', () => {
-  const inner = levels();
+  const inner = levels({ waitWhenFull: false });
   const limits = new ConnectionLimits(inner, { maxPerNode: 1 });
   replaceNodes(limits, ['a1', 'a2', 'a3', 'a4', 'b1']);
   limits.setAvailable('a4', false);

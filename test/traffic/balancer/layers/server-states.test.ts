@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { NoNodeError, type Balancer, type Lease } from '../../../../src/traffic/balancer/balancer.ts';
+import { NoNodeError, type Balancer, type Lease, type PickView } from '../../../../src/traffic/balancer/balancer.ts';
 import { Backups } from '../../../../src/traffic/balancer/layers/backups.ts';
 import { ConnectionLimits } from '../../../../src/traffic/balancer/layers/connection-limits.ts';
 import { isUsable } from '../../../../src/traffic/balancer/layers/effective-state.ts';
@@ -123,8 +123,8 @@ describe('TwoLevels', () => {
 describe('the ejected server that is used as a last resort', () => {
   it('is the next ejected server if an inner layer excludes the first', () => {
     class Avoiding extends Layer {
-      override pick(): Lease {
-        return pickExcept(this.inner, ['a']);
+      override pick(context: void, view?: PickView): Lease {
+        return super.pick(context, { ...view, excluded: new Set(view?.excluded).add('a') });
       }
     }
     const balancer = filled(ejecting(new Avoiding(limited(make()))), 'abc');
@@ -176,7 +176,7 @@ describe('a full server', () => {
   });
 
   it('does not block a retry of its session that excludes that server', () => {
-    const balancer = filled(new SessionTable<void>(limited(make()), { key: () => 's', waitWhenFull: true }), 'ab');
+    const balancer = filled(new SessionTable<void>(limited(make()), { key: () => 's' }), 'ab');
     expect(pickExcept(balancer, [balancer.pick().node]).node).toBe('b');
   });
 

@@ -6,8 +6,6 @@ import {
   LeastConnections,
   NginxIpHash,
   PowerOfTwoChoices,
-  Random,
-  RoundRobin,
   SmoothWeightedRoundRobin,
   StaticRoundRobin,
   WeightedRandom,
@@ -281,15 +279,13 @@ describe('SlowStart', () => {
   });
 
   it.each<[string, Balancer<never>]>([
-    ['RoundRobin', new RoundRobin()],
-    ['Random', new Random()],
     ['StaticRoundRobin', new StaticRoundRobin()],
     ['NginxIpHash', new NginxIpHash<string>([], { address: (address) => address })],
     ['ConsistentHashing', new ConsistentHashing<string>([], { key: (key) => key })],
   ])('rejects %s as its strategy, and suggests an alternative', (name, strategy) => {
     expect(() => new SlowStart(strategy)).toThrow(LayerOrderError);
     expect(() => new SlowStart(strategy)).toThrow(`${name} cannot be inside SlowStart`);
-    expect(() => new SlowStart(strategy)).toThrow('use EarliestDeadlineFirst');
+    expect(() => new SlowStart(strategy)).toThrow('use a strategy such as');
   });
 
   it('rejects an inner HealthGate or SlowStart', () => {

@@ -1,14 +1,19 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { OverloadedError } from '../../../../src/base/core/errors.ts';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
-import { ServerQueue, tagWithWaitKey } from '../../../../src/traffic/balancer/layers/server-queue.ts';
+import { ServerQueue } from '../../../../src/traffic/balancer/layers/server-queue.ts';
+import { serverFullError, tagWithWaitKey } from '../../../../src/traffic/balancer/layers/wait-keys.ts';
 
 function setUp() {
   const clock = new VirtualClock();
   const queue = new ServerQueue(10, 5000, clock);
   /** Queues a request whose servers are full, and returns its pick. */
-  const enqueue = (servers?: Parameters<typeof tagWithWaitKey>[1], caller = new AbortController()) => {
+  const enqueue = (
+    servers?: Parameters<typeof tagWithWaitKey>[1] & { only?: string },
+    caller = new AbortController(),
+  ) => {
     const pick = vi.fn((): object => {
+      if (servers?.only !== undefined) throw serverFullError('session', servers.only);
       const error = new OverloadedError('every server', 1);
       throw servers ? tagWithWaitKey(error, servers) : error;
     });

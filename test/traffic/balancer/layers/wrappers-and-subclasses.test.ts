@@ -10,6 +10,7 @@ import {
   retrying,
   SlowStart,
 } from 'quorate/balancer/layers';
+import { DOWN } from '../../../../src/traffic/balancer/reasons.ts';
 
 function wrap(inner: Balancer): Balancer {
   return {
@@ -18,7 +19,7 @@ function wrap(inner: Balancer): Balancer {
     },
     add: (node, weight) => inner.add(node, weight),
     remove: (node) => inner.remove(node),
-    setAvailable: (node, available) => inner.setAvailable(node, available),
+    setAvailable: (...args) => inner.setAvailable(...args),
     pick: () => inner.pick(),
     pickNode: (node) => inner.pickNode(node),
   };
@@ -48,7 +49,7 @@ describe('a custom balancer that wraps a built-in one', () => {
 
   it('does not panic and send a retry to a server that is down', async () => {
     const balancer = filled(wrap(new PriorityLevels({ make: () => new RoundRobin(), priorityOf: () => 0 })), 'abc');
-    balancer.setAvailable('b', false);
+    balancer.setAvailable('b', false, DOWN);
     expect(await triedServers(balancer)).toEqual(['a', 'c']);
   });
 

@@ -3,10 +3,10 @@ import { checkBoolean, checkList } from '../../../../base/core/options.ts';
 import { systemClock } from '../../../../base/core/system.ts';
 import { checkSignal } from '../../../../base/waiting/index.ts';
 import type { WaitOptions } from '../../../resilience/policy.ts';
-import type { Balancer, Lease } from '../../balancer.ts';
+import type { Balancer, Lease, PickView } from '../../balancer.ts';
 import { checkBalancer, checkFunction, hasNode } from '../../checks.ts';
 import { cookiePairs, fieldValue, type CookiePair, type HttpRequest } from '../../keys/http-request.ts';
-import { withView, type PickView } from '../../pick-view.ts';
+import { pickNodeWithView, pickWithView } from '../../pick-view.ts';
 import { effectiveState } from '../effective-state.ts';
 import { queues } from '../server-queue.ts';
 import {
@@ -92,8 +92,6 @@ const MAX_COOKIES = 8;
  * @typeParam Context - the context of the balancer
  */
 export class CookieSessions<Context = void> {
-  /** The restrictions on the pick in progress, such as servers to exclude. @internal */
-  pickView: PickView | undefined;
   readonly #balancer: Balancer<Context>;
   readonly #name: string;
   readonly #mode: CookieMode;
@@ -137,11 +135,6 @@ export class CookieSessions<Context = void> {
     return [this.#balancer];
   }
 
-  /** Runs `pick` with the restrictions of `pickView` applied to the inner balancer. @internal */
-  withInnerView<T>(pick: () => T): T {
-    return withView(this.#balancer, this.pickView, pick);
-  }
-
   /**
    * Picks the server named in the request's cookie, or starts a new session: `sessions.pick(request)`.
    *
@@ -156,7 +149,17 @@ export class CookieSessions<Context = void> {
   pick(request: Pick<HttpRequest, 'headers'>): CookiePick;
   pick(context: Context | Pick<HttpRequest, 'headers'>, cookies?: string | null): CookiePick {
     const parsed = this.#parseRequest(context, cookies);
-    return this.#toCookiePick(parsed, this.#pickSticky(parsed.session) ?? this.#balancer.pick(context as Context));
+    return this.#toCookiePick(parsed, this.#pickLease(context as Context, parsed));
+  }
+
+  /** `pick` for retries and queued requests. The second parameter of `pick` itself is taken. @internal */
+  pickInView(context: Context, view: PickView | undefined): CookiePick {
+    const parsed = this.#parseRequest(context);
+    return this.#toCookiePick(parsed, this.#pickLease(context, parsed, view));
+  }
+
+  #pickLease(context: Context, { session }: RequestCookies, view?: PickView): Lease {
+    return this.#pickSticky(session, view) ?? pickWithView(this.#balancer, context, view);
   }
 
   /** Like {@link CookieSessions.pick}, but waits while the session's server or all servers are full, if the inner balancer has a queue. */
@@ -167,7 +170,7 @@ export class CookieSessions<Context = void> {
     const parsed = this.#parseRequest(context);
     const balancer = this.#balancer;
     if (queue !== undefined) {
-      const pick = (): Lease => this.#pickSticky(parsed.session) ?? balancer.pick(context as Context);
+      const pick = (view?: PickView): Lease => this.#pickLease(context as Context, parsed, view);
       return this.#toCookiePick(parsed, this.#pickDraining(parsed.session) ?? (await queue.acquire(pick, options)));
     }
     const next = async (): Promise<Lease> =>
@@ -242,13 +245,13 @@ export class CookieSessions<Context = void> {
   }
 
   /** A lease on the session's server, if that is available. */
-  #pickSticky(session: ResolvedSession | undefined): Lease | undefined {
+  #pickSticky(session: ResolvedSession | undefined, view?: PickView): Lease | undefined {
     if (session === undefined) return undefined;
-    const lease = this.#balancer.pickNode(session.node);
-    if (lease === undefined) throwIfFull(this.#balancer, session.node, this.pickView);
+    const lease = pickNodeWithView(this.#balancer, session.node, view);
+    if (lease === undefined) throwIfFull(this.#balancer, session.node, view);
     if (lease === undefined && this.#throwsIfUnavailable && hasNode(this.#balancer, session.node))
       throw new SessionUnavailableError(session.node);
-    return lease ?? pickInPanic(this.#balancer, session.node, this.pickView);
+    return lease ?? pickInPanic(this.#balancer, session.node, view);
   }
 
   /**

@@ -4,7 +4,7 @@ import { checkBoolean, checkNumber, checkOptions } from '../../../../base/core/o
 import { checkSync } from '../../../../base/core/callback-results.ts';
 import { systemNow } from '../../../../base/core/system.ts';
 import { hashKey32 } from '../../../../base/hashing/key.ts';
-import { observeLease, type Balancer, type Lease, type RequestResult } from '../../balancer.ts';
+import { observeLease, type Balancer, type Lease, type RequestResult, type PickView } from '../../balancer.ts';
 import { checkFunction } from '../../checks.ts';
 import { isUp } from '../../reasons.ts';
 import { Layer, forbidInside } from '../layer.ts';
@@ -167,17 +167,17 @@ export class SessionTable<Context> extends Layer<Context> {
    *
    * @throws NoNodeError, SessionUnavailableError; OverloadedError if the session's server is full
    */
-  override pick(context: Context): Lease {
+  override pick(context: Context, view?: PickView): Lease {
     const now = this.#now();
     this.#expire(now, MAX_EXPIRED_PER_PICK);
     const key = storedKey(keyOf(this.#key(context)));
-    if (key === '') return super.pick(context);
+    if (key === '') return super.pick(context, view);
     const session = this.#findLive(key, now);
-    if (session?.isNew === true && this.pickView?.isRetry !== true) session.isNew = false;
-    const lease = (session && this.#pickSticky(session)) ?? super.pick(context);
+    if (session?.isNew === true && view?.isRetry !== true) session.isNew = false;
+    const lease = (session && this.#pickSticky(session, view)) ?? super.pick(context, view);
     if (session === undefined) return this.#pinUntilDone(this.#start(key, lease.node, now), lease);
     this.#touch(session, now);
-    return this.#pinUntilDone(session, lease.node === session.node ? lease : this.#failOver(session, lease));
+    return this.#pinUntilDone(session, lease.node === session.node ? lease : this.#failOver(session, lease, view));
   }
 
   /**
@@ -276,26 +276,26 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 
   /** A lease on the session's server, if that is available. */
-  readonly #pickSticky = (session: StickySession): Lease | undefined => {
+  #pickSticky(session: StickySession, view: PickView | undefined): Lease | undefined {
     const { node } = session;
-    const lease = super.pickNode(node);
-    if (lease === undefined) throwIfFull(this, node, this.pickView);
+    const lease = super.pickNode(node, view);
+    if (lease === undefined) throwIfFull(this, node, view);
     if (lease !== undefined) session.moveToken = undefined;
     else if (this.#throwsIfUnavailable && this.has(node) && !(this.movesOnlyIfDown && session.isNew))
       throw new SessionUnavailableError(node);
-    return lease ?? pickInPanic(this.inner, node, this.pickView);
-  };
+    return lease ?? pickInPanic(this.inner, node, view);
+  }
 
   /**
    * Moves a session whose request went to a different server. A first attempt moves the session at once, and moves it
    * back on failure. A retry or hedge moves it only after succeeding.
    */
-  #failOver(session: StickySession, lease: Lease): Lease {
+  #failOver(session: StickySession, lease: Lease, view: PickView | undefined): Lease {
     const { node: previousNode } = session;
     if (session.isBound && this.has(previousNode)) return lease;
     const moveToken = {};
-    const defersMove = this.pickView?.isRetry === true;
-    if (defersMove && this.movesOnlyIfDown && !session.isNew && this.#seemsUp(previousNode)) return lease;
+    const defersMove = view?.isRetry === true;
+    if (defersMove && this.movesOnlyIfDown && !session.isNew && this.#seemsUp(previousNode, view)) return lease;
     if (!defersMove) this.#move(session, lease.node, moveToken);
     return observeLease(lease, (result) => {
       if (this.#find(session.key) !== session) return; // the session has ended
@@ -305,9 +305,9 @@ export class SessionTable<Context> extends Layer<Context> {
     });
   }
 
-  #seemsUp(node: string): boolean {
+  #seemsUp(node: string, view: PickView | undefined): boolean {
     const state = this.innerStateOf(node);
-    return state !== undefined && isUp(state.reasons) && this.pickView?.unreachable?.has(node) !== true;
+    return state !== undefined && isUp(state.reasons) && view?.unreachable?.has(node) !== true;
   }
 
   #start(key: string, node: string, now: number): StickySession {

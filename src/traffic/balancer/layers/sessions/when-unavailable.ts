@@ -1,6 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../../../base/core/errors.ts';
-import type { Balancer, Lease } from '../../balancer.ts';
-import { withView, type PickView } from '../../pick-view.ts';
+import type { Balancer, Lease, PickView } from '../../balancer.ts';
+import { pickNodeWithView } from '../../pick-view.ts';
 import { FULL } from '../../reasons.ts';
 import { effectiveState } from '../effective-state.ts';
 import { walkLayers } from '../layer.ts';
@@ -54,5 +54,5 @@ export function pickInPanic(balancer: Balancer<never>, node: string, view: PickV
   if (effectiveState(balancer, node)?.reasons !== 0 || view?.excluded.has(node)) return undefined;
   const layers = [...walkLayers(balancer)] as Partial<PriorityLevels<never>>[];
   if (!layers.some((layer) => layer.hasOnlyUnhealthy?.(node))) return undefined;
-  return withView(balancer, { excluded: new Set(), ...view, lastResort: node }, () => balancer.pickNode(node));
+  return pickNodeWithView(balancer, node, { excluded: new Set(), ...view, lastResort: node });
 }

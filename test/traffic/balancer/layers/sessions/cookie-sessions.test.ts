@@ -444,7 +444,7 @@ describe('CookieSessions with retries, hedging and queues', () => {
     expect(await hedged(sessions, request, send, { idempotent: true, delayMs: 100 })).toBe('b x=1');
   });
 
-  it("`acquire` uses the session's server if it is free, and otherwise queues for any server", async () => {
+  it("`acquire` waits for the session's server, even while another is free", async () => {
     const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
     const sessions = new CookieSessions(limits, { name: 'SRV' });
     replaceNodes(limits, ['a', 'b']);
@@ -453,7 +453,8 @@ describe('CookieSessions with retries, hedging and queues', () => {
     const waiting = sessions.acquire(request);
     expect(limits.queued).toBe(1);
     leases[1]!.done();
-    expect((await waiting).node).toBe('a');
+    leases[0]!.done();
+    expect((await waiting).node).toBe('b');
     await limits.close();
   });
 });

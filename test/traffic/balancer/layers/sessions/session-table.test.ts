@@ -12,7 +12,6 @@ import {
   type SessionTableOptions,
 } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
-import { withView } from '../../../../../src/traffic/balancer/pick-view.ts';
 import { seedsFor } from '../../../../support/budget.ts';
 
 type Options = Partial<SessionTableOptions<string | undefined>>;
@@ -439,7 +438,7 @@ it('a session moves to whichever of two concurrent retries succeeds first', () =
   const { table, pick } = tableOf(['a', 'b', 'c']);
   pick('x');
   table.setAvailable('a', false);
-  const leases = withView(table, { excluded: new Set(), isRetry: true }, () => [table.pick('x'), table.pick('x')]);
+  const leases = [1, 2].map(() => table.pick('x', { excluded: new Set(), isRetry: true }));
   for (const { done } of leases) done();
   expect([leases.map(({ node }) => node), table.nodeOf('x')]).toEqual([['b', 'c'], 'b']);
 });

@@ -6,29 +6,28 @@ import { VirtualClock } from 'quorate/testing';
 const request = (session: string) => ({ headers: { cookie: `s=${session}` } });
 type SessionRequest = ReturnType<typeof request>;
 
-it("CookieSessions with `waitWhenFull` hedges to another server while the first attempt fills the session's server", async () => {
+it("CookieSessions hedges to another server while the first attempt fills the session's server", async () => {
   const clock = new VirtualClock();
   const limits = new ConnectionLimits<SessionRequest>(new RoundRobin(), { maxPerNode: 1, clock });
   replaceNodes(limits, [...'ab']);
-  const sessions = new CookieSessions(limits, { name: 's', idOf: String, waitWhenFull: true });
+  const sessions = new CookieSessions(limits, { name: 's', idOf: String });
   const send = (node: string) => new Promise((resolve) => clock.after(node === 'a' ? 100 : 1, () => resolve(node)));
   const result = hedged(sessions, request('a'), send, { idempotent: true, delayMs: 50, clock });
   await clock.run(200);
   expect(await result).toBe('b');
 });
 
-describe.each(['SessionTable', 'CookieSessions'])('%s with `waitWhenFull`', (name) => {
+describe.each(['SessionTable', 'CookieSessions'])('%s', (name) => {
   /** Sessions a and b each fill the server of that name. */
   function setUp() {
     const clock = new VirtualClock();
     const limits = new ConnectionLimits<SessionRequest>(new RoundRobin(), { maxPerNode: 1, clock });
     const balancer: Balancer<SessionRequest> =
       name === 'SessionTable'
-        ? new SessionTable<SessionRequest>(limits, { key: ({ headers }) => headers.cookie, waitWhenFull: true })
+        ? new SessionTable<SessionRequest>(limits, { key: ({ headers }) => headers.cookie })
         : limits;
     replaceNodes(balancer, [...'ab']);
-    const sessions =
-      balancer === limits ? new CookieSessions(limits, { name: 's', idOf: String, waitWhenFull: true }) : balancer;
+    const sessions = balancer === limits ? new CookieSessions(limits, { name: 's', idOf: String }) : balancer;
     const pick = (session: string): Lease => sessions.pick(request(session));
     const acquire = async (session: string): Promise<string> => (await sessions.acquire!(request(session))).node;
     return { balancer, pick, acquire, a: pick('a'), b: pick('b') };

@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
-import { SmoothWeightedRoundRobin } from '../../../src/traffic/balancer/smooth-weighted-round-robin.ts';
-import { ByPriority } from '../../../src/traffic/http/by-priority.ts';
+import { SmoothWeightedRoundRobin } from '../../../../src/traffic/balancer/smooth-weighted-round-robin.ts';
+import { ByPriority } from '../../../../src/traffic/balancer/layers/by-priority.ts';
 
 it('`ByPriority` picks the available server with the lowest priority number as servers change', () => {
-  const balancer = new ByPriority<void>(() => new SmoothWeightedRoundRobin(), Number);
+  const balancer = new ByPriority<void>(() => new SmoothWeightedRoundRobin());
+  balancer.priorities = new Map([2, 5, 10, 30].map((priority) => [String(priority), priority]));
   const picks = () => [balancer.pick().node, balancer.pick().node];
   for (const node of ['10', '2', '30']) balancer.add(node);
   expect(picks()).toEqual(['2', '2']);
