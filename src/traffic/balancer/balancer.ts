@@ -1,5 +1,6 @@
 import { QuorateError } from '../../base/core/errors.ts';
 import { isServerFailure } from '../../base/core/http-status.ts';
+import { isError } from '../../base/core/reason.ts';
 import { isErrorResponse } from '../../base/core/response.ts';
 import type { WaitOptions } from '../resilience/policy.ts';
 
@@ -147,14 +148,9 @@ export class NoNodeError extends QuorateError {
  * since `done` is called in `finally` blocks and listeners.
  */
 export function readResult(value: RequestResult | undefined): RequestResult | undefined {
-  if (value === undefined || (typeof value?.failed === 'boolean' && !(value instanceof Error))) return value;
+  if (value === undefined) return undefined;
   if (isError(value)) return value.name === 'AbortError' ? { aborted: true } : { failed: true };
   return isErrorResponse(value) ? { failed: isServerFailure(value.status) } : value;
-}
-
-/** Whether a value is an error, even one from another realm, such as a test's sandbox. */
-export function isError(value: unknown): value is Error {
-  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 }
 
 /** Wraps a lease. The result of the first call of `done` goes to the lease, and then to `onDone`. */

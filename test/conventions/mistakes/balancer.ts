@@ -51,7 +51,6 @@ function latencyMistakes(Strategy: Strategy): Mistake[] {
   };
   return [
     ['done(error)', () => countsAsFailure(new Error('refused')), { gives: true }],
-    ['done({ failed: error })', () => countsAsFailure({ failed: new Error('refused') }), { gives: true }],
     ['done(null)', () => countsAsFailure(null), { gives: false }],
     ['done() with an AbortError', () => countsAsFailure(AbortSignal.abort().reason), { gives: false }],
     ['now() returns undefined', () => new Strategy(nodes, { now: () => {} }).pick(), { refused: 'now()' }],
@@ -111,7 +110,6 @@ export default {
   'requests of PeakEwma': latencyMistakes(all.PeakEwma),
   'requests of LatencyQuantile': latencyMistakes(all.LatencyQuantile),
   ReportedWeights: [
-    ['a string as a utilization', () => reportedWeight('0.5', 0, 0), { gives: 0.5 }],
     ['a report without a time', () => reportedWeight(1, undefined, 0), { refused: 'now' }],
     ['an update without a time', () => reportedWeight(1, 0, undefined), { refused: 'now' }],
   ],

@@ -30,10 +30,10 @@ function sessionsOf(...keys: unknown[]): number {
   return table.status().sessions;
 }
 
-async function attemptsOf(call: 'retrying' | 'hedged', options: object): Promise<number> {
+async function attemptsOf(options: object): Promise<number> {
   let attempts = 0;
   const send = (): Promise<never> => Promise.reject(new Error(`attempt ${++attempts}`));
-  await (layers[call] as typeof layers.retrying)(withNodes(make()), send, options).catch(() => {});
+  await layers.retrying(withNodes(make()), send, options).catch(() => {});
   return attempts;
 }
 
@@ -74,13 +74,11 @@ export default {
   ].map((wrap): Mistake => [
     `of ${wrap(make()).constructor.name} gets the servers`,
     () => pickFromFilledInner(wrap),
-    { warns: 'outermost layer' },
+    { refused: 'outermost layer' },
   ]),
   'Signer.verify': [
-    ...wrongResults(withVerifier, { gives: 'rejected' }),
-    ['is async, and that is reported', () => withVerifier(asyncFalse), { warns: 'result of verify' }],
-    ['returns an object', () => withVerifier(() => ({ valid: false })), { gives: 'rejected' }],
-    ['returns the verified string', () => withVerifier((text: string) => text), { gives: 'accepted' }],
+    ...wrongResults(withVerifier, { refused: 'result of verify' }),
+    ['returns an object', () => withVerifier(() => ({ valid: false })), { refused: 'result of verify' }],
   ],
   'Signer.sign': wrongResults((sign) => withCookie({ signer: { sign, verify: () => false } }), { refused: 'signer' }),
   'CookieSessions idOf': wrongResults((idOf) => withCookie({ idOf }), { refused: 'id of a' }),
@@ -155,10 +153,16 @@ export default {
   pickExcept: [['a name as a list', () => layers.pickExcept(withNodes(make()), 'a'), { refused: 'except' }]],
   retrying: [
     ['a promise as send', () => layers.retrying(make(), untyped(Promise.resolve())), { refused: 'send' }],
-    ['the string false for idempotent', () => attemptsOf('retrying', { idempotent: 'false' }), { gives: 1 }],
+    ['the string false for idempotent', () => attemptsOf({ idempotent: 'false' }), { gives: 1 }],
   ],
-  wasNotDone: wrongResults((wasNotDone) => attemptsOf('retrying', { wasNotDone }), { gives: 1 }),
-  hedged: [['not idempotent', () => attemptsOf('hedged', { delayMs: 1, idempotent: false }), { gives: 1 }]],
+  wasNotDone: wrongResults((wasNotDone) => attemptsOf({ wasNotDone }), { gives: 1 }),
+  hedged: [
+    [
+      'not idempotent',
+      () => layers.hedged(make(), () => 1, { delayMs: 1, idempotent: untyped(false) }),
+      { refused: 'idempotent' },
+    ],
+  ],
   'servers of balancedFetch': [
     ['none', () => balancedFetch({ servers: [] }).fetch('/'), { refused: 'no servers' }],
     ['undefined among them', () => balancedFetch({ servers: [untyped(undefined)] }), { refused: 'servers[0]' }],

@@ -48,8 +48,8 @@ const LAYERS = {
   OutlierEjection: (make, { now }) => new OutlierEjection(make(), { now }),
   SlowStart: (make, { now }) => new SlowStart(make(), { now }),
   PriorityLevels: (make, { random }) =>
-    new PriorityLevels({ make, priorityOf: (node) => Number(isRemote(node)), random }),
-  Backups: (make) => new Backups({ make, isBackup: isRemote, all: true }),
+    new PriorityLevels({ make, priorityOf: (node) => Number(isRemote(node)), random, waitWhenFull: false }),
+  Backups: (make) => new Backups({ make, isBackup: isRemote, all: true, waitWhenFull: false }),
   PreferLocal: (make, { random }) => new PreferLocal({ make, zone: 'near', zoneOf, random }),
   TwoLevels: (make) => new TwoLevels<string>({ make, groups: new EarliestDeadlineFirst(), groupOf: zoneOf }),
 } satisfies Record<string, (make: () => Stack, fleet: Fleet) => Stack>;

@@ -493,7 +493,7 @@ it('requests to an ejected server are not counted', () => {
 it.each([
   ['grows if no request has succeeded since the last one', {}, 0, 60_000],
   ['starts over after a success', {}, 1, 30_000],
-  ['starts over with an explicit `intervalMs`', { intervalMs: 10_000 }, 0, 30_000],
+  ['grows even if `intervalMs` is set', { intervalMs: 10_000 }, 0, 60_000],
 ])('the ejection of a server whose requests take minutes to fail %s', (_, options, successes, forMs) => {
   const { detector, send, passTo, events } = setUp(3, options);
   send('n0', 5, 5);

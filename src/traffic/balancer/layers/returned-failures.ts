@@ -1,6 +1,6 @@
 /** Lets retries and hedges treat a failure that `send` returns like one that it throws. */
+import { isError } from '../../../base/core/reason.ts';
 import { discard, responseFailureOf } from '../../resilience/http-answers.ts';
-import { isError } from '../balancer.ts';
 import type { Send } from './attempts.ts';
 
 /**

@@ -7,6 +7,7 @@ import {
   RoundRobin,
   SmoothWeightedRoundRobin,
   type Lease,
+  type PickView,
 } from 'quorate/balancer';
 import {
   ConnectionLimits,
@@ -35,8 +36,8 @@ function twoLevels(options: Partial<TwoLevelsOptions> = {}): TwoLevels {
 function recordingFactory(results: string[]): () => RoundRobin {
   return () =>
     new (class extends RoundRobin {
-      override pick(): Lease {
-        const { node } = super.pick();
+      override pick(context?: unknown, view?: PickView): Lease {
+        const { node } = super.pick(context, view);
         return { node, done: (result) => results.push(`${node} ${result?.failed}`) };
       }
     })();
