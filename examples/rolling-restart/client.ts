@@ -23,10 +23,7 @@ export class Client {
   #load: FixedRate | undefined;
 
   constructor(nodes: readonly string[]) {
-    for (const node of nodes) {
-      this.#balancer.add(node);
-      this.#checks.add(node);
-    }
+    for (const node of nodes) this.#balancer.add(node);
   }
 
   /** Whether the client considers a server healthy. */

@@ -10,6 +10,7 @@ import {
   checkOptions,
   defaultUpTo,
 } from '../../base/core/options.ts';
+import { isError } from '../../base/core/reason.ts';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.ts';
 import { systemNow } from '../../base/core/system.ts';
 import { readTime } from '../detector/times.ts';
@@ -169,7 +170,7 @@ export class OutlierDetector {
 
   /**
    * Records the start of a request; call `update` before you pick the server. Returns a function to call when the
-   * request ends, with whether the server failed. Unknown servers are ignored. O(1).
+   * request ends, with whether the server failed; an error counts as true. Unknown servers are ignored. O(1).
    */
   begin(node: string): (failed: boolean) => void {
     let server = this.#nodes.get(node);
@@ -181,7 +182,7 @@ export class OutlierDetector {
       const now = this.#update();
       // Ignore a request that began before the server was ejected or removed.
       if (ended.ejectionEnd === ejectionEnd && !this.#ejected.has(ended))
-        this.#recordResult(ended, checkBoolean('failed', failed), now);
+        this.#recordResult(ended, isError(failed) || checkBoolean('failed', failed), now);
     };
   }
 

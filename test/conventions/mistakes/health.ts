@@ -73,11 +73,7 @@ export default {
   ],
   OutlierDetector: [
     ['an error as failed', () => failuresAfter(new Error('down')), { gives: 1 }],
-    [
-      'the result of a lease for failed',
-      () => [true, false].map((failed) => failuresAfter({ failed })),
-      { gives: [1, 0] },
-    ],
+    ['the result of a lease for failed', () => failuresAfter({ failed: false }), { refused: 'failed' }],
     ['a promise as failed', () => failuresAfter(Promise.resolve(false)), { refused: 'failed' }],
     ['a time as now', () => new OutlierDetector({ now: untyped(5) }), { refused: 'now' }],
     ['now without a result', () => new OutlierDetector({ now: untyped(() => {}) }), { refused: 'now()' }],

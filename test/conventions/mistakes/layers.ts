@@ -94,7 +94,7 @@ export default {
       slow.pick();
       slow.add('d');
     },
-    { refused: 'weight of d' },
+    { refused: 'now()' },
   ),
   make: wrongResults((given) => new layers.Backups({ make: given, isBackup: () => false }), { refused: 'make' }),
   isBackup: wrongResults((isBackup) => withNodes(new layers.Backups({ make, isBackup })), { refused: 'isBackup' }),

@@ -41,8 +41,8 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
   readonly #servers = new Map<string, LayerServer>();
-  /** The inner balancer's revision when its servers were last compared with this layer's. */
-  #checkedRevision: number | undefined;
+  /** How far the inner balancer's revision was ahead of this layer's when their servers were last compared. */
+  #revisionLead = 0;
 
   /**
    * @param inner - the balancer to wrap. It must be empty: add servers to the outermost layer
@@ -188,17 +188,17 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   pick(context: Context, view?: PickView): Lease {
     this.update();
-    const { revision } = this.inner as Partial<Layer>;
-    if (revision !== this.#checkedRevision || this.#servers.size === 0) this.#checkInnerServers(revision);
+    const { revision = this.revision } = this.inner as Partial<Layer>;
+    if (revision !== this.revision + this.#revisionLead || this.#servers.size === 0) this.#checkInnerServers(revision);
     return this.given(view === undefined ? this.inner.pick(context) : this.#pickInView(context, view));
   }
 
   /** Refuses servers that were added to the inner balancer, since this layer would have no effect on them. */
-  #checkInnerServers(revision: number | undefined): void {
+  #checkInnerServers(revision: number): void {
     const unknown = this.inner.nodes.find((node) => !this.#servers.has(node));
     if (unknown !== undefined)
       throw new InvalidOptionError('each server', unknown, 'added to the outermost layer, not to an inner balancer');
-    this.#checkedRevision = revision;
+    this.#revisionLead = revision - this.revision;
   }
 
   #pickInView(context: Context, view: PickView): Lease {

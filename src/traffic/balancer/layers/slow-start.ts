@@ -4,6 +4,7 @@
  */
 import { checkFunction, checkNumber, checkOptions } from '../../../base/core/options.ts';
 import { systemNow } from '../../../base/core/system.ts';
+import { readTime } from '../../detector/times.ts';
 import type { Balancer } from '../balancer.ts';
 import type { Grouped } from './grouped.ts';
 import { Layer, LayerOrderError, forbidInside, walkLayers } from './layer.ts';
@@ -92,7 +93,8 @@ export class SlowStart<Context = void> extends Layer<Context> {
     this.#windowMs = checkNumber('windowMs', windowMs, { min: 1, integer: false });
     this.#exponent = 1 / checkNumber('aggression', aggression, { min: 0.1, integer: false });
     this.#minWeight = checkNumber('minWeight', minWeight, { min: 0.01, max: 1, integer: false });
-    this.#now = checkFunction('now', now);
+    checkFunction('now', now);
+    this.#now = () => readTime('the result of now()', now());
     for (const layer of walkLayers(inner))
       // A grouping layer counts a starting server as only a fraction of a healthy server, so it needs the factor.
       if ('slowStartFractionOf' in layer)
