@@ -59,10 +59,10 @@ describe('in a minified bundle', () => {
 
   it('error messages still contain the original class names', () => {
     const { OutlierEjection, SlowStart } = modules.get('./balancer/layers') as unknown as typeof layers;
-    const { RoundRobin } = modules.get('./balancer') as unknown as typeof balancers;
+    const { RoundRobin, StaticRoundRobin } = modules.get('./balancer') as unknown as typeof balancers;
     expect(() => new OutlierEjection(new OutlierEjection(new RoundRobin()))).toThrow(
       /OutlierEjection.*OutlierEjection/,
     );
-    expect(() => new SlowStart(new RoundRobin())).toThrow(/SlowStart.*RoundRobin/);
+    expect(() => new SlowStart(new StaticRoundRobin())).toThrow(/StaticRoundRobin.*SlowStart/);
   });
 });
