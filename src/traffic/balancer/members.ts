@@ -2,10 +2,11 @@
  * The base classes of all balancing strategies: `Member` is the record of one server, and `Members` manages the set of
  * servers.
  */
+import { checkBoolean } from '../../base/core/options.ts';
 import { NoNodeError, type Balancer, type Lease, type NodesLike, type NodeState, type PickView } from './balancer.ts';
 import { canPick } from './candidates.ts';
 import { checkNode, checkNodes } from './checks.ts';
-import { isUp, readReasons, type Reasons } from './reasons.ts';
+import { isUp, nextReasons, type Reasons } from './reasons.ts';
 
 /** A server in a balancer. Each strategy extends it with its own data. */
 export abstract class Member {
@@ -157,9 +158,10 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   }
 
   setAvailable(node: string, available: boolean, reasons?: number): void {
-    reasons = readReasons(available, reasons);
+    checkBoolean('available', available);
     const member = this.#members.get(node);
     if (!member) return;
+    reasons = nextReasons(member.reasons, available, reasons);
     if (isUp(member.reasons) !== isUp(reasons)) this.#active = undefined;
     member.reasons = reasons;
   }

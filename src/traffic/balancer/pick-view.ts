@@ -28,7 +28,7 @@ export function pickNodeWithView(balancer: Balancer<never>, node: string, view?:
 
 /** Whether a balancer is built in, or a subclass of one. `instanceof` would fail if the package is loaded twice. */
 export function takesViews(balancer: object): boolean {
-  return 'memberOf' in balancer;
+  return 'memberOf' in balancer || 'innerStateOf' in balancer;
 }
 
 /** Emulates a view for a custom balancer: changes the servers' availability for one pick. */

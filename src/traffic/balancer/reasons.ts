@@ -2,7 +2,6 @@
  * Why a server cannot be picked. Each layer adds its own reason, and passes all of them to the balancer inside. See
  * docs/decisions/0047-reasons-and-views.md.
  */
-import { checkBoolean } from '../../base/core/options.ts';
 import type { Balancer } from './balancer.ts';
 
 /** A bit set of the reasons below; 0 for a server that can be picked. */
@@ -21,10 +20,15 @@ export const DRAINED = 16;
 /** Accompanies `DOWN` if the server belongs to a scale-up and is still booting. It does not lower a group's health. */
 export const STARTING = 32;
 /**
- * `setAvailable`, an agent or a custom layer has stopped the server. Its load moves to other groups, but it causes no
+ * An agent, a custom layer or the user of an enclosing layer has stopped the server. Its load moves to other groups, but it causes no
  * panic and is not used in one.
  */
 export const MAINTENANCE = 64;
+/**
+ * The user has called `setAvailable(node, false)` on this very balancer, and only the user can undo that. Inner
+ * balancers see it as `MAINTENANCE`.
+ */
+export const STOPPED = 128;
 
 /** A server's weight and reasons. */
 export interface ServerState {
@@ -37,9 +41,14 @@ export function isUp(reasons: Reasons): boolean {
   return reasons < EJECTED;
 }
 
-/** The reasons that the arguments of `setAvailable` stand for. @throws InvalidOptionError */
-export function readReasons(available: boolean, reasons?: Reasons): Reasons {
-  return checkBoolean('available', available) ? 0 : reasons || MAINTENANCE;
+/**
+ * A server's reasons after a call of `setAvailable`. The user passes no `reasons`, and changes only `STOPPED`. An
+ * enclosing layer replaces all others.
+ */
+export function nextReasons(before: Reasons, available: boolean, reasons?: Reasons): Reasons {
+  if (reasons === undefined) return available ? before & ~STOPPED : before | STOPPED;
+  if (available) return before & STOPPED;
+  return (before & STOPPED) | (reasons & ~STOPPED) | (reasons & STOPPED ? MAINTENANCE : 0);
 }
 
 /** Gives a balancer all reasons why a server cannot be picked. */

@@ -92,7 +92,7 @@ function rollBack(balancer: HasNodes, changes: readonly UndoRecord[], before: Re
     const canRestore = weight !== undefined || !present.has(node);
     if (!before.has(node) || !canRestore) continue;
     balancer.add(node, weight);
-    balancer.setAvailable?.(node, available);
+    if (!present.has(node)) balancer.setAvailable?.(node, available);
   }
 }
 

@@ -10,8 +10,7 @@ import type { Endpoint } from '../members/endpoint.ts';
 import { NoNodeError } from '../balancer/balancer.ts';
 import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoints.ts';
 import { ByPriority } from '../balancer/layers/by-priority.ts';
-import { ownReasons } from '../balancer/layers/effective-state.ts';
-import { DOWN, MAINTENANCE, setReasons } from '../balancer/reasons.ts';
+import { DOWN, setReasons } from '../balancer/reasons.ts';
 import { noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.ts';
 import { isMemberSource, type Members, type MemberSource } from '../members/member-source.ts';
 import { SourceFollower } from '../members/source-follower.ts';
@@ -208,7 +207,7 @@ export class RpcServerList {
   avoid(id: NodeId): void {
     if (!this.#balancer.nodes.includes(id)) return;
     this.#avoidedServers.get(id)?.();
-    this.#setAvoided(id, true);
+    setReasons(this.#balancer, id, DOWN);
     const cancel = this.#clock.after(AVOID_MS, () => this.#restore(id));
     this.#avoidedServers.set(id, cancel);
   }
@@ -221,12 +220,7 @@ export class RpcServerList {
   #restore(id: NodeId): void {
     this.#avoidedServers.get(id)?.();
     this.#avoidedServers.delete(id);
-    this.#setAvoided(id, false);
-  }
-
-  /** A server that the user has taken out of service stays out. */
-  #setAvoided(id: NodeId, isAvoided: boolean): void {
-    if (ownReasons(this.#balancer, id) !== MAINTENANCE) setReasons(this.#balancer, id, isAvoided ? DOWN : 0);
+    setReasons(this.#balancer, id, 0);
   }
 
   close(): void {

@@ -1,13 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import * as strategies from 'quorate/balancer';
-import {
-  ConsistentHashing,
-  NginxIpHash,
-  NoNodeError,
-  PowerOfTwoChoices,
-  replaceNodes,
-  RoundRobin,
-} from 'quorate/balancer';
+import { ConsistentHashing, NginxIpHash, NoNodeError, replaceNodes, RoundRobin } from 'quorate/balancer';
 import type { Balancer, Lease } from 'quorate/balancer';
 import { ConnectionLimits, Layer, OutlierEjection, pickExcept, TwoLevels } from 'quorate/balancer/layers';
 import { Members } from '../../../src/traffic/balancer/members.ts';

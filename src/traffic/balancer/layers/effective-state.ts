@@ -2,11 +2,11 @@
  * Looks up a server's effective state in a stack of balancer layers. Each layer wraps another balancer, and may scale a
  * server's weight or block the server. `reasons` is a bit mask that says why the server is blocked.
  */
-import { isUp, type Reasons, type ServerState } from '../reasons.ts';
+import { isUp, type ServerState } from '../reasons.ts';
 
 /** The internal members through which built-in balancers report state. Custom balancers have none of them. */
 interface ReportsState {
-  /** A server as the user or an enclosing layer has set it. */
+  /** A strategy's record of a server. */
   memberOf?(node: string): ServerState | undefined;
   /** A server after this balancer's own rules and those of its inner balancers. */
   innerStateOf?(node: string): ServerState | undefined;
@@ -18,11 +18,6 @@ interface ReportsState {
  */
 export function effectiveState(balancer: object, node: string): ServerState | undefined {
   return (balancer as ReportsState).innerStateOf?.(node) ?? (balancer as ReportsState).memberOf?.(node);
-}
-
-/** The reasons of the last `setAvailable` call on this balancer; undefined for a custom balancer. */
-export function ownReasons(balancer: object, node: string): Reasons | undefined {
-  return (balancer as ReportsState).memberOf?.(node)?.reasons;
 }
 
 /** Whether a server is up and has a positive weight, even if it is currently full. True if its state is unknown. */

@@ -1,5 +1,5 @@
 import type { Balancer, NodeState } from '../balancer.ts';
-import { DOWN, DRAINED, EJECTED, FULL, isUp, MAINTENANCE, setReasons, STARTING } from '../reasons.ts';
+import { DOWN, DRAINED, EJECTED, FULL, isUp, MAINTENANCE, setReasons, STARTING, STOPPED } from '../reasons.ts';
 import type { Reasons, ServerState } from '../reasons.ts';
 import { effectiveState } from './effective-state.ts';
 import type { Layer } from './layer.ts';
@@ -186,7 +186,7 @@ export class Group<Key, Context> {
     if (weight === 0 || (reasons & DRAINED) !== 0) return;
     this.hosts += delta;
     if ((reasons & STARTING) !== 0) this.#startingCount += delta;
-    else if ((reasons & MAINTENANCE) !== 0) this.#maintenanceCount += delta;
+    else if ((reasons & (MAINTENANCE | STOPPED)) !== 0) this.#maintenanceCount += delta;
     if (!isUp(reasons)) return;
     this.available += delta;
     if (reasons === 0) this.free += delta;

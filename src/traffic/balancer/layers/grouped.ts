@@ -10,7 +10,7 @@ import { derive32 } from '../../../base/hashing/mix.ts';
 import { NoNodeError, type Balancer, type Lease, type NodeState, type PickView } from '../balancer.ts';
 import { checkFunction, checkNode, isEmpty } from '../checks.ts';
 import { pickNodeWithView, pickWithView } from '../pick-view.ts';
-import { readReasons, type ServerState } from '../reasons.ts';
+import { nextReasons, type ServerState } from '../reasons.ts';
 import { Group } from './group.ts';
 import { LayerOrderError, walkLayers, type Layer } from './layer.ts';
 import { shareQueue } from './server-queue.ts';
@@ -248,11 +248,6 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     return [this.#sampleBalancer, ...Array.from(this.#groups.values(), ({ balancer }) => balancer)];
   }
 
-  /** A server's state before this layer is applied. @internal */
-  memberOf(node: string): ServerState | undefined {
-    return this.#groupOf.get(node)?.stateOf(node);
-  }
-
   /** A server's state after all inner layers have been applied. @internal */
   innerStateOf(node: string): ServerState | undefined {
     return this.#groupOf.get(node)?.innerStateOf(node);
@@ -290,9 +285,9 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   setAvailable(node: string, available: boolean, reasons?: number): void {
-    reasons = readReasons(available, reasons);
+    checkBoolean('available', available);
     const group = this.#groupOf.get(node);
-    if (group?.setReasons(node, reasons)) this.changed(group);
+    if (group?.setReasons(node, nextReasons(group.stateOf(node)!.reasons, available, reasons))) this.changed(group);
   }
 
   /** Picks this server if it is available, in any group, even with weight 0. */

@@ -3,10 +3,11 @@
  * start, by blocking servers or scaling their weights. Layers can be nested.
  */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { checkBoolean } from '../../../base/core/options.ts';
 import type { Balancer, Lease, NodeState, PickView } from '../balancer.ts';
 import { checkEmpty, checkNode } from '../checks.ts';
 import { pickNodeWithView, pickWithView, takesViews } from '../pick-view.ts';
-import { isUp, MAINTENANCE, readReasons, setReasons, type Reasons, type ServerState } from '../reasons.ts';
+import { isUp, MAINTENANCE, nextReasons, setReasons, type Reasons, type ServerState } from '../reasons.ts';
 import { effectiveState } from './effective-state.ts';
 import { shareQueue } from './server-queue.ts';
 
@@ -135,11 +136,6 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     return [this.inner];
   }
 
-  /** A server's state before this layer is applied. @internal */
-  memberOf(node: string): ServerState | undefined {
-    return this.#servers.get(node);
-  }
-
   /** A server's state after this layer and all inner layers have been applied. @internal */
   innerStateOf(node: string): ServerState | undefined {
     return effectiveState(this.inner, node) ?? this.#servers.get(node)?.inner;
@@ -175,14 +171,16 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   }
 
   setAvailable(node: string, available: boolean, reasons?: number): void {
-    reasons = readReasons(available, reasons);
+    checkBoolean('available', available);
     const state = this.#servers.get(node);
-    if (state === undefined || state.reasons === reasons) return;
+    if (state === undefined) return;
     const before = state.reasons;
+    reasons = nextReasons(before, available, reasons);
+    if (reasons === before) return;
     state.reasons = reasons;
-    state.available = available;
+    state.available = reasons === 0;
     if (isUp(before) !== isUp(reasons)) this.upChanged(node, isUp(reasons));
-    if (before === 0 || available) this.availabilityChanged(node, available);
+    if (before === 0 || reasons === 0) this.availabilityChanged(node, reasons === 0);
     this.tell(node);
   }
 

@@ -113,7 +113,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
    * Picks an ejected server as a last resort, rotating through the ejected servers. Returns undefined if any other
    * server is usable, even one that is currently full.
    */
-  #pickEjected(context: Context, view: PickView): Lease | undefined {
+  readonly #pickEjected = (context: Context, view: PickView): Lease | undefined => {
     if (this.#ejected.size === 0 || view.allowsLastResort === false) return undefined;
     if (this.nodes.some((node) => !view.excluded.has(node) && isUsable(this, node))) return undefined;
     for (const [node, probation] of [...this.#ejected]) {
@@ -128,7 +128,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
       }
     }
     return undefined;
-  }
+  };
 
   /** Whether an overridden `allows` would let the server be picked if it were not ejected. */
   #subclassAllows(node: string): boolean {

@@ -105,6 +105,17 @@ describe('a drained server', () => {
     expect(picked(balancer)).toEqual(new Set('c'));
   });
 
+  it('stays drained in an inner balancer while an enclosing layer changes its own view of it', () => {
+    const inner = levels();
+    const gate = new HealthGate(inner);
+    replaceNodes(gate, [...'ab']);
+    inner.setAvailable('a', false);
+    for (const isHealthy of [false, true]) gate.setHealthy('a', isHealthy);
+    expect(picked(gate)).toEqual(new Set('b'));
+    inner.setAvailable('a', true);
+    expect(picked(gate)).toEqual(new Set('ab'));
+  });
+
   it('is no last resort, even if it is also ejected', () => {
     const balancer = new OutlierEjection(levels(), { consecutiveFailures: 1 });
     replaceNodes(balancer, [...'ab']);

@@ -276,7 +276,7 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 
   /** A lease on the session's server, if that is available. */
-  #pickSticky(session: StickySession, view: PickView | undefined): Lease | undefined {
+  readonly #pickSticky = (session: StickySession, view: PickView | undefined): Lease | undefined => {
     const { node } = session;
     const lease = super.pickNode(node, view);
     if (lease === undefined) throwIfFull(this, node, view);
@@ -284,7 +284,7 @@ export class SessionTable<Context> extends Layer<Context> {
     else if (this.#throwsIfUnavailable && this.has(node) && !(this.movesOnlyIfDown && session.isNew))
       throw new SessionUnavailableError(node);
     return lease ?? pickInPanic(this.inner, node, view);
-  }
+  };
 
   /**
    * Moves a session whose request went to a different server. A first attempt moves the session at once, and moves it
