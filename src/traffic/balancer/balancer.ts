@@ -148,7 +148,7 @@ export class NoNodeError extends QuorateError {
  * since `done` is called in `finally` blocks and listeners.
  */
 export function readResult(value: RequestResult | undefined): RequestResult | undefined {
-  if (value === undefined) return undefined;
+  if (value === undefined || typeof value?.failed === 'boolean') return value;
   if (isError(value)) return value.name === 'AbortError' ? { aborted: true } : { failed: true };
   return isErrorResponse(value) ? { failed: isServerFailure(value.status) } : value;
 }

@@ -182,7 +182,7 @@ export class OutlierDetector {
       const now = this.#update();
       // Ignore a request that began before the server was ejected or removed.
       if (ended.ejectionEnd === ejectionEnd && !this.#ejected.has(ended))
-        this.#recordResult(ended, isError(failed) || checkBoolean('failed', failed), now);
+        this.#recordResult(ended, readFailed(failed), now);
     };
   }
 
@@ -320,6 +320,12 @@ export class OutlierDetector {
       }
     }
   }
+}
+
+/** Reads the result of a request. Any other object would count as a failure, whatever it says. @throws InvalidOptionError */
+function readFailed(failed: unknown): boolean {
+  if (typeof failed === 'boolean') return failed;
+  return isError(failed) || checkBoolean('failed', failed);
 }
 
 /** The counts of a server's requests in one interval. */

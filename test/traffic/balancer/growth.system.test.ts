@@ -30,7 +30,7 @@ describe('the cost of a failed pick', () => {
     for (const node of names(100)) balancer.add(node);
     for (let i = 0; i < 10; i++) expect(() => balancer.pick()).toThrow(NoNodeError);
     expect(looks).toBe(100);
-    balancer.setAvailable('n7', true);
+    balancer.setAvailable('n7', true, 0);
     expect(balancer.pick().node).toBe('n7');
   });
 

@@ -139,8 +139,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    * @internal
    */
   protected keptGroup(view: PickView | undefined): Group<Key, Context> | undefined {
-    if (!this.#waitsWhenFull) return undefined;
-    const [node = ''] = view?.allowsLastResort === false ? view.excluded : [view?.awaitedGroupOf];
+    if (view === undefined || !this.#waitsWhenFull) return undefined;
+    const [node = ''] = view.allowsLastResort === false ? view.excluded : [view.awaitedGroupOf];
     const group = this.#groupOf.get(node);
     return group?.available ? group : undefined;
   }

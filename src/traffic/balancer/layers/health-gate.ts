@@ -88,7 +88,10 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
 
   /** @internal */
   override update(): void {
-    if (this.#awaitingChecks.size === 0) return;
+    if (this.aliasesOf !== undefined && this.#awaitingChecks.size > 0) this.#startAwaitedChecks();
+  }
+
+  #startAwaitedChecks(): void {
     for (const node of this.#awaitingChecks) {
       this.#awaitingChecks.delete(node);
       this.#startChecks(node, [...this.aliasesOf!(node).toReversed(), node]);

@@ -42,8 +42,8 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
   readonly #servers = new Map<string, LayerServer>();
-  /** How far the inner balancer's revision was ahead of this layer's when their servers were last compared. */
-  #revisionLead = 0;
+  /** The inner balancer's revision when its servers were last found to be this layer's; -1 if a check is due. */
+  #checkedRevision: number | undefined = -1;
 
   /**
    * @param inner - the balancer to wrap. It must be empty: add servers to the outermost layer
@@ -186,17 +186,17 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   pick(context: Context, view?: PickView): Lease {
     this.update();
-    const { revision = this.revision } = this.inner as Partial<Layer>;
-    if (revision !== this.revision + this.#revisionLead || this.#servers.size === 0) this.#checkInnerServers(revision);
+    if ((this.inner as Partial<Layer>).revision !== this.#checkedRevision) this.#checkInnerServers();
     return this.given(view === undefined ? this.inner.pick(context) : this.#pickInView(context, view));
   }
 
   /** Refuses servers that were added to the inner balancer, since this layer would have no effect on them. */
-  #checkInnerServers(revision: number): void {
+  #checkInnerServers(): void {
     const unknown = this.inner.nodes.find((node) => !this.#servers.has(node));
     if (unknown !== undefined)
       throw new InvalidOptionError('each server', unknown, 'added to the outermost layer, not to an inner balancer');
-    this.#revisionLead = revision - this.revision;
+    // A custom balancer has no revision, so it is checked only until this layer has servers.
+    if (this.#servers.size > 0) this.#checkedRevision = (this.inner as Partial<Layer>).revision;
   }
 
   #pickInView(context: Context, view: PickView): Lease {
