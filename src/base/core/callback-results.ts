@@ -51,21 +51,6 @@ export function ignoreRejection<Value>(returned: Value): Value {
   return returned;
 }
 
-/** Reads a boolean option. Compatibility: the strings `'false'` and `'0'`, as from the environment, are false. */
-export function readFlag(value: unknown): boolean {
-  return Boolean(ignoreRejection(value)) && value !== 'false' && value !== '0';
-}
-
-/**
- * Wraps an optional callback that returns a number, such as the option `now` or `random`, or returns `fallback` if it
- * is not set. Compatibility: other results, such as a `Date`, are converted to numbers.
- */
-export function numberSource(name: string, source: (() => number) | undefined, fallback: () => number): () => number {
-  if (source === undefined || source === null) return fallback;
-  checkFunction(name, source);
-  return () => Number(ignoreRejection(source()));
-}
-
 /** The result of a call, or `undefined` if it throws. */
 export function tryOrUndefined<Value>(action: () => Value): Value | undefined {
   try {

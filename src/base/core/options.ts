@@ -180,28 +180,6 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
 }
 
 /**
- * A lightweight {@link checkOptionKeys} for small primitives. The warning lists all options, which keeps spelling
- * suggestions and logger adapters out of the bundle. Do not use it for a call that accepts a security option.
- *
- * @param warn - for a call that accepts `log`, pass `createWarnOnce(options)`
- */
-export function checkOptionKeysLite<Options extends object | undefined, const Keys extends string>(
-  apiName: string,
-  options: Options,
-  keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
-  warn = warnOnce,
-): Options {
-  if (!isObject(options)) return options;
-  const knownKeys = parseKeys(keys);
-  for (const key of Object.keys(options)) {
-    if (knownKeys.has(key) || (options as Record<string, unknown>)[key] === undefined) continue;
-    const problem = `${key} is not an option of ${apiName}`;
-    warn(problem, 'unknown-option', () => `${problem}; it takes ${[...knownKeys].join(', ')}`);
-  }
-  return options;
-}
-
-/**
  * Refuses misspelled TLS options, which Node.js would silently ignore. Node.js has too many options to list, so only
  * near misses of the common ones are found.
  *
