@@ -1,7 +1,7 @@
 /** Validation of user options: checks of values, and detection of unknown or misspelled option names. */
 import { InvalidOptionError, QuorateError } from './errors.ts';
 import { isObject } from './is-object.ts';
-import { resolveLogOption, resolveOnError, createWarnOnce, warnerOf, warnOnce, type WarningOwner } from './report.ts';
+import { resolveLogOption, resolveOnError, createWarnOnce, warnerOf, type WarningOwner } from './report.ts';
 import { findIntendedOption, isWithinEditDistance } from './spelling.ts';
 
 const MAX_SAFE_INTEGER = 2 ** 53 - 1;

@@ -5,4 +5,14 @@ import type { Steps } from './apply-steps.ts';
  * An edit does only what that step tells users to do, and may change a `// =>` comment if the step says that the result
  * changes.
  */
-export const STEPS: Steps = {};
+export const STEPS: Steps = {
+  'Delete removed options': [
+    { programs: ['guide/balancer#2'], replace: ', { drawByWeight: true }', by: '' },
+    { programs: ['guide/balancer#7'], replace: ', shuffle: true', by: '' },
+    { programs: ['guide/http#6'], replace: ', waitWhenFull: true', by: '' },
+    { programs: ['guide/quorum#3'], replace: ', loopback: true', by: '' },
+    { programs: ['guide/requests#2', 'guide/tutorials/sharded-service'], replace: /loopback: true,\s+/g, by: '' },
+  ],
+  'Pass equal weights for equal shares': [{ programs: ['guide/balancer#2'], replace: '// => 0', by: '// => 10' }],
+  'Give `JumpHash` names that sort last': [{ programs: ['guide/hashing#4'], replace: /^.*=> 80 %\n/gm, by: '' }],
+};
