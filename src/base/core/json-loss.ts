@@ -14,6 +14,11 @@ export interface JsonTarget {
    * conversion such as that of a `Date` contradicts no type, and causes no warning.
    */
   readonly isTyped: boolean;
+  /**
+   * Whether the value is the result of work that has already run. A refusal would repeat or abort that work, although
+   * nobody may read the result, so lost data causes only a warning.
+   */
+  readonly isResult?: boolean;
 }
 
 /** A part of a value that comes back from JSON changed. */
@@ -35,18 +40,12 @@ export function encodeJson<Text>(value: unknown, target: JsonTarget, stringify: 
 }
 
 /** The second half of {@link encodeJson}, for a value that was encoded elsewhere. */
-export function checkJsonChange(value: unknown, target: JsonTarget): void {
-  if (findJsonChange(value, target.isTyped) === undefined) return;
-  const loss = findJsonChange(value, false);
-  if (loss !== undefined) throw new QuorateError('not-encodable', describeChange(target.label, loss));
-  warnOfJsonChange(value, target);
-}
-
-/** Warns if a part of a value will come back changed, even if data is lost. */
-export function warnOfJsonChange(value: unknown, { label, scope = '', owner, isTyped }: JsonTarget): void {
+export function checkJsonChange(value: unknown, { label, scope = '', owner, isTyped, isResult }: JsonTarget): void {
   const first = findJsonChange(value, isTyped);
   if (first === undefined) return;
-  const change = findJsonChange(value, false) ?? first; // a harmless `Date` must not hide lost data
+  const loss = findJsonChange(value, false); // a harmless `Date` must not hide lost data
+  if (loss !== undefined && isResult !== true) throw new QuorateError('not-encodable', describeChange(label, loss));
+  const change = loss ?? first;
   warnerOf(owner)(`${scope} ${label} ${change.problem}`, 'not-encodable', () => describeChange(label, change));
 }
 

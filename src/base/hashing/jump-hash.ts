@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
-import { checkEqualWeight, checkNodes, type NodesLike } from './consistent-hash.ts';
+import { checkNode, checkEqualWeight, type NodesLike } from './consistent-hash.ts';
 import { jumpOfHash } from './jump.ts';
 import { hashKey32, type KeyHash } from './key.ts';
 import { LaidOut, type Layout } from './layout-hash.ts';
@@ -22,7 +22,8 @@ export interface JumpHashOptions {
  * placed a key. Names whose text order differs from their numeric order, such as `shard-10` and `shard-2`, are always
  * refused. `MementoHash` places keys in the same way, takes any names, and lets you add and remove any node.
  *
- * Removing any node but the last moves most keys, and adding it again moves them back. All weights must be 1. The most
+ * Removing any node but the last moves most keys, and adding it again moves them back. So does a list from
+ * `replaceNodes` or `followEndpoints` that differs before its end: to follow live servers, use `HashRing`. All weights must be 1. The most
  * loaded node has 1 % more keys than the average with ten nodes, and 3 % more with a hundred.
  *
  * A lookup takes O(ln nodes). Stores only the names.
@@ -34,8 +35,6 @@ export interface JumpHashOptions {
  * @throws InvalidOptionError
  */
 export class JumpHash extends LaidOut {
-  /** The names, sorted. A node's index is its bucket. */
-  readonly #sorted: string[] = [];
   /** The last node that may hold keys. A new node before it would change its bucket. */
   #lastPlaced = '';
   /** The nodes that were removed from before `#lastPlaced`. Their return restores the earlier placement. */
@@ -43,39 +42,54 @@ export class JumpHash extends LaidOut {
 
   constructor(nodes: NodesLike = [], options: JumpHashOptions = {}) {
     super(checkOptions('options', options).hash ?? hashKey32);
-    for (const [node, weight] of checkNodes(nodes).sort(([a], [b]) => (a < b ? -1 : 1))) this.add(node, weight);
-    this.#lastPlaced = this.#sorted.at(-1) ?? '';
+    this.addAll(nodes);
+  }
+
+  /** @internal */
+  protected override addAll(nodes: NodesLike): void {
+    super.addAll(nodes);
+    const names = this.nodes;
+    names.forEach((name, bucket) => checkNumericOrder(name, names[bucket + 1], name));
+    this.#lastPlaced = names.at(-1) ?? '';
+    this.#gaps.clear();
   }
 
   override add(node: string, weight = 1): void {
-    const isNew = !this.weightsByNode.has(node);
+    if (!this.weightsByNode.has(node)) {
+      checkNode([node, weight]);
+      const [before, after] = this.#neighboursOf(node);
+      checkNumericOrder(before, node, node);
+      checkNumericOrder(node, after, node);
+      if (node < this.#lastPlaced && !this.#gaps.has(node)) {
+        const allowed = `a name that sorts after ${this.#lastPlaced}, or most keys would move; ${REMEDY}`;
+        throw new InvalidOptionError('node', node, allowed);
+      }
+    }
     super.add(node, weight);
-    if (isNew) this.#sorted.splice(this.#bucketFor(node), 0, node);
     this.#gaps.delete(node);
   }
 
   override remove(node: string): boolean {
     if (!super.remove(node)) return false;
-    const bucket = this.#sorted.lastIndexOf(node);
-    this.#sorted.splice(bucket, 1);
-    if (node === this.#lastPlaced) this.#lastPlaced = this.#sorted[bucket - 1] ?? '';
+    if (node === this.#lastPlaced) this.#lastPlaced = this.#neighboursOf(node)[0] ?? '';
     else if (node < this.#lastPlaced) this.#gaps.add(node);
     return true;
   }
 
-  /** Validates a node before it is added: rejects weights other than 1, and names that move other nodes. @internal */
-  protected override admit(node: string, weight: number): void {
-    checkEqualWeight(node, weight, 'JumpHash');
-    const bucket = this.#bucketFor(node);
-    checkNumericOrder(this.#sorted[bucket - 1], node, node);
-    checkNumericOrder(node, this.#sorted[bucket], node);
-    if (node > this.#lastPlaced || this.#gaps.has(node)) return;
-    const allowed = `a name that sorts after ${this.#lastPlaced}, or most keys would move; ${REMEDY}`;
-    throw new InvalidOptionError('node', node, allowed);
+  /** The nodes that sort directly before and after a name that is not a node. */
+  #neighboursOf(name: string): [before: string | undefined, after: string | undefined] {
+    let before: string | undefined;
+    let after: string | undefined;
+    for (const node of this.weightsByNode.keys()) {
+      if (node < name && (before === undefined || node > before)) before = node;
+      if (node > name && (after === undefined || node < after)) after = node;
+    }
+    return [before, after];
   }
 
-  #bucketFor(node: string): number {
-    return this.#sorted.findLastIndex((name) => name < node) + 1;
+  /** Rejects weights other than 1. @internal */
+  protected override admit(node: string, weight: number): void {
+    checkEqualWeight(node, weight, 'JumpHash');
   }
 
   /**

@@ -24,13 +24,13 @@ export function toKey(key: KeyLike): Key {
 export type KeyHash = (key: Key, seed?: number) => number;
 
 /**
- * Checks the result of a custom hash function, and returns its low 32 bits. Anything but an integer would become 0, and
- * so place all keys on one node.
+ * Checks the result of a custom hash function, and returns its low 32 bits. Anything but an integer of up to 64 bits
+ * could become 0, and so place all keys on one node.
  *
  * @throws InvalidOptionError
  */
 export function checkHash(value: number): number {
-  if (Number.isInteger(value)) return value >>> 0;
+  if (Number.isInteger(value) && Math.abs(value) <= 2 ** 64) return value >>> 0;
   const remedy = typeof value === 'bigint' ? ', not a bigint; use Number(BigInt.asUintN(32, value))' : '';
   throw new InvalidOptionError('the result of hash', value, `a whole number from 0 to 2^32 - 1${remedy}`);
 }

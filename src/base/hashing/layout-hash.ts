@@ -69,6 +69,31 @@ export abstract class LaidOut implements ConsistentHash {
     this.admitWeights?.(this.weightsByNode);
   }
 
+  /**
+   * Replaces all nodes in one step, as if the hash were constructed from them. So no list is refused for a state on the
+   * way, and a refused list changes nothing.
+   *
+   * @internal
+   */
+  replaceAll(nodes: ReadonlyMap<string, number>): void {
+    const before = new Map(this.weightsByNode);
+    if (nodes.size === before.size && nodes.entries().every(([node, weight]) => before.get(node) === weight)) return;
+    this.#clear();
+    try {
+      this.addAll(nodes);
+    } catch (error) {
+      this.#clear();
+      for (const [node, weight] of before) this.#setWeight(node, weight);
+      throw error;
+    }
+  }
+
+  #clear(): void {
+    this.weightsByNode.clear();
+    this.#usedCapacity = 0;
+    this.#layout = null;
+  }
+
   get nodes(): readonly string[] {
     return sortedNames(this.weightsByNode.keys());
   }

@@ -29,6 +29,10 @@ interface Cursor<Value> extends Follower {
   json?: string;
   pending?: Promise<Step<Value>> | undefined;
   isDone?: boolean;
+  /** Whether the reader is a part of this library, which applies each value at once and then reads on. */
+  readonly isFollower?: boolean;
+  /** The change for which the reader last waited. */
+  awaited?: unknown;
 }
 
 type Step<Value> = IteratorResult<Value, undefined>;
@@ -50,6 +54,8 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
   #hasValue = false;
   #state: 'open' | 'ended' | { readonly reason: unknown } = 'open';
   #nextChange: PromiseWithResolvers<void> | undefined;
+  /** Resolves when a reader begins to wait, or the readers are woken. */
+  #nextProgress: PromiseWithResolvers<void> | undefined;
 
   constructor(options: FeedOptions<Value>) {
     const { signal } = (this.#options = options);
@@ -65,6 +71,15 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
   changed(): void {
     this.#nextChange?.resolve();
     this.#nextChange = undefined;
+    this.#reportProgress();
+  }
+
+  /** Resolves once the parts of this library that follow the feed have applied its current value. */
+  async applied(): Promise<void> {
+    const isBehind = ({ isFollower, awaited }: Cursor<Value>): boolean =>
+      isFollower === true && (awaited === undefined || awaited !== this.#nextChange);
+    while (this.#state === 'open' && this.#cursors.values().some(isBehind))
+      await (this.#nextProgress ??= Promise.withResolvers<void>()).promise;
   }
 
   /** Ends the iteration, because the source has closed. */
@@ -97,7 +112,10 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
 
   /** Opens a reader. @param follower - set by the parts of this library, which always begin with the current value */
   [Symbol.asyncIterator](follower?: Follower): AsyncIterableIterator<Value> {
-    const cursor = follower === undefined && !this.#cursors.has(this.#own) ? this.#own : { ...follower };
+    const cursor =
+      follower === undefined && !this.#cursors.has(this.#own)
+        ? this.#own
+        : { ...follower, isFollower: follower !== undefined };
     this.#cursors.add(cursor);
     const reader: AsyncIterableIterator<Value> = {
       next: () => this.#next(cursor),
@@ -124,7 +142,10 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
         }
       }
       // A source that starts in `newest` may have ended the feed there.
-      if (this.#state === 'open') await (this.#nextChange ??= Promise.withResolvers<void>()).promise;
+      if (this.#state !== 'open') break;
+      cursor.awaited = this.#nextChange ??= Promise.withResolvers<void>();
+      this.#reportProgress();
+      await this.#nextChange.promise;
     }
     if (typeof this.#state === 'object' && !cursor.isDone) throw this.#state.reason;
     return { done: true, value: undefined };
@@ -139,6 +160,11 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
     }
     this.changed();
     return { done: true, value: undefined };
+  }
+
+  #reportProgress(): void {
+    this.#nextProgress?.resolve();
+    this.#nextProgress = undefined;
   }
 
   #stop(state: 'ended' | { readonly reason: unknown }): void {

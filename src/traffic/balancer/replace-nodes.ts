@@ -26,6 +26,13 @@ export function replaceNodes(
  */
 export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?: unknown[]): void {
   const wanted = new Map(checkNodes(nodes));
+  if (balancer.replaceAll !== undefined) {
+    try {
+      return balancer.replaceAll(wanted);
+    } catch (error) {
+      if (skipped === undefined) throw error; // otherwise, find the servers to skip one by one
+    }
+  }
   const before = new Set(balancer.nodes);
   const leaving = [...before.difference(wanted)];
   const changes: UndoRecord[] = [];
@@ -72,8 +79,9 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
   for (const node of leaving) balancer.remove(node);
 }
 
-/** An object with a list of servers. Balancers have the two optional methods; `HealthChecks` and hashes do not. */
-type HasNodes = Parameters<typeof replaceNodes>[0] & Partial<Pick<Balancer, 'setAvailable' | 'stateOf'>>;
+/** An object with a list of servers. Balancers have `setAvailable` and `stateOf`, and most hashes have `replaceAll`. */
+type HasNodes = Parameters<typeof replaceNodes>[0] &
+  Partial<Pick<Balancer, 'setAvailable' | 'stateOf'>> & { replaceAll?(nodes: ReadonlyMap<string, number>): void };
 
 /** An undo record: a server that was added, changed or removed, with its previous state. */
 interface UndoRecord extends Partial<NodeState> {

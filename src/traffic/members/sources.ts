@@ -25,6 +25,11 @@ export class Sources {
     for (const feed of this.#feeds) feed.changed();
   }
 
+  /** Resolves once the balancers and other parts that follow the sources have applied the current list. */
+  async applied(): Promise<void> {
+    for (const feed of this.#feeds) await feed.applied();
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const feed of this.#feeds) feed.end();

@@ -2,7 +2,7 @@ import { NotEncodableError, pathTo } from '../../base/codec/encode-error.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { MalformedError } from '../../base/core/errors.ts';
-import { findJsonChange, typeOf, warnOfJsonChange } from '../../base/core/json-loss.ts';
+import { findJsonChange, typeOf, checkJsonChange } from '../../base/core/json-loss.ts';
 import { warnOnce, type WarningOwner } from '../../base/core/report.ts';
 import { decoder, encoder } from '../../base/core/utf8.ts';
 
@@ -29,7 +29,7 @@ export const json: Codec = {
  */
 export function warnOfConversion(value: unknown, label: () => string, owner: WarningOwner): void {
   if (findJsonChange(value, true) !== undefined && findJsonChange(value, false) === undefined)
-    warnOfJsonChange(value, { label: label(), owner, isTyped: true });
+    checkJsonChange(value, { label: label(), owner, isTyped: true });
 }
 
 /** Matches JSON strings and numbers. Strings are matched so that digits inside them are skipped. */

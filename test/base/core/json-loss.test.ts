@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { warnOfJsonChange, encodeJson } from '../../../src/base/core/json-loss.ts';
+import { encodeJson } from '../../../src/base/core/json-loss.ts';
 
 function warningsOf(values: readonly unknown[], isTyped: boolean): unknown[] {
   const log = vi.fn();
@@ -53,9 +53,13 @@ it('warns once for a label and kind of change, with the path of the first change
   ]);
 });
 
-it('`warnOfJsonChange` names lost data even beside a harmless conversion', () => {
+it('lost data in a result causes a warning, even beside a harmless conversion', () => {
   const log = vi.fn();
-  warnOfJsonChange({ at: new Date(0), tags: new Set([1]) }, { label: 'the result', owner: { log }, isTyped: true });
+  encodeJson(
+    { at: new Date(0), tags: new Set([1]) },
+    { label: 'the result', owner: { log }, isTyped: true, isResult: true },
+    JSON.stringify,
+  );
   expect(log.mock.calls[0]![1]).toContain('a Set, which is stored as {} (at tags)');
 });
 

@@ -16,7 +16,7 @@ const keys = Array.from({ length: 5000 }, (_, i) => `key-${i}`);
 
 describe('a HashRing with heavy weights', () => {
   it.each([65_535, 1e9, Number.MAX_SAFE_INTEGER])('refuses weights of %d, and names the remedy', (weight) => {
-    expect(() => new HashRing(weighted(weight))).toThrow('divide them all by their mean');
+    expect(() => new HashRing(weighted(weight))).toThrow('divide them by the mean of those above 0');
   });
 
   it('refuses the node that would exceed 2^23 virtual nodes, until another one leaves', () => {

@@ -9,7 +9,7 @@ const { HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, Mul
 it.each([HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, MultiProbe])(
   '%o throws if `hash` returns no integer, instead of placing all keys on one node',
   (Algorithm) => {
-    for (const wrong of [undefined, 'x', '7', NaN, 0.5, 1.5, Promise.resolve(1)]) {
+    for (const wrong of [undefined, 'x', '7', NaN, 0.5, 1.5, 2 ** 127, Promise.resolve(1)]) {
       const place = (): unknown => new Algorithm(nodes, { capacity: 9, hash: () => wrong as never }).get('key');
       expect(place).toThrow(/^the result of hash is .*; it must be a whole number from 0 to 2\^32 - 1/);
     }

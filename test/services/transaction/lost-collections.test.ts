@@ -1,5 +1,5 @@
 import { DatabaseSync } from 'node:sqlite';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore, Tasks } from '../../../src/entries/coordination.ts';
 import { BranchFence, Outbox, sqliteDatabase } from '../../../src/entries/transaction.ts';
 
@@ -19,4 +19,14 @@ it('a fence, an outbox and tasks refuse a Map or Set whose entries JSON drops', 
     await write('plain', { empty: {} });
     await expect(write('map', { prices: new Map([['pen', 2]]) })).rejects.toMatchObject({ code: 'not-encodable' });
   }
+});
+
+it('a task whose result JSON changes runs once, with a warning', async () => {
+  const log = vi.fn();
+  await using store = memoryStore({ log });
+  const [tasks, handler] = [new Tasks(store, 'jobs'), vi.fn(() => ({ average: NaN }))];
+  await tasks.add('a', 1);
+  await using _ = await tasks.work(handler);
+  expect(await tasks.result('a')).toEqual({ average: null });
+  expect([handler.mock.calls.length, log.mock.calls.length]).toEqual([1, 1]);
 });

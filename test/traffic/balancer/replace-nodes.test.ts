@@ -11,7 +11,8 @@ import {
   type Nodes,
 } from 'quorate/balancer';
 import { ConnectionLimits, HealthGate, TwoLevels } from 'quorate/balancer/layers';
-import { JumpHash, NginxRing } from 'quorate/hashing';
+import { HashRing, JumpHash, KetamaRing, NginxRing, type ConsistentHash } from 'quorate/hashing';
+import { md5 } from 'quorate/hashing/node';
 import { HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
 import { replaceValidNodes } from '../../../src/traffic/balancer/replace-nodes.ts';
@@ -147,4 +148,32 @@ it('`replaceValidNodes` throws and changes nothing when the list exceeds `maxNod
   checks.add('a');
   expect(() => replaceValidNodes(checks, ['a', 'b', 'c'], [])).toThrow(OverloadedError);
   expect(checks.nodes).toEqual(['a']);
+});
+
+describe('a hash', () => {
+  const placementOf = (hash: ConsistentHash) => Array.from({ length: 200 }, (_, key) => hash.get(`${key}`));
+
+  it('keeps its weights if a list is refused', () => {
+    const ring = new HashRing(['a', 'b']);
+    expect(() => replaceNodes(ring, { a: 9, b: 1, c: 0.001 })).toThrow('weight of c');
+    expect(placementOf(ring)).toEqual(placementOf(new HashRing(['a', 'b'])));
+  });
+
+  it('takes a list that is valid only as a whole', () => {
+    const [ring, heavy] = [new KetamaRing(['a', 'b', 'c'], { md5 }), { a: 1024, b: 1024, c: 1024, d: 1024 }];
+    replaceNodes(ring, heavy);
+    expect(placementOf(ring)).toEqual(placementOf(new KetamaRing(heavy, { md5 })));
+  });
+
+  it('places keys by its last list, in whichever order the nodes have appeared', () => {
+    const hash = new JumpHash(['c']);
+    replaceNodes(hash, ['a', 'b', 'c']);
+    expect(placementOf(hash)).toEqual(placementOf(new JumpHash(['a', 'b', 'c'])));
+  });
+
+  it('refuses a list with unpadded numbers, and keeps its nodes', () => {
+    const hash = new JumpHash(['shard-9']);
+    expect(() => replaceNodes(hash, ['shard-9', 'shard-10'])).toThrow('zero-padded');
+    expect(hash.nodes).toEqual(['shard-9']);
+  });
 });

@@ -1,6 +1,6 @@
 /** JSON helpers for the values that recipes, such as settings and the registry, keep in a store. */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { encodeJson } from '../../../base/core/json-loss.ts';
+import { type JsonTarget, encodeJson } from '../../../base/core/json-loss.ts';
 import { tryParseJson } from '../../../base/core/json.ts';
 import type { LogOptions } from '../../../base/core/report.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
@@ -14,11 +14,16 @@ export interface JsonOwner extends LogOptions {
 /**
  * Serializes a value for storage.
  *
- * @param isTyped - whether readers get the writer's type
+ * @param reading - whether readers get the writer's type, and whether the value is a result
  * @throws InvalidOptionError if JSON cannot represent it
  */
-export function toJson(name: string, value: unknown, owner: JsonOwner, isTyped = true): string {
-  return encodeJson(value, { label: `a value of ${owner.what}`, owner, isTyped }, () => {
+export function toJson(
+  name: string,
+  value: unknown,
+  owner: JsonOwner,
+  reading: Pick<JsonTarget, 'isTyped' | 'isResult'> = { isTyped: true },
+): string {
+  return encodeJson(value, { label: `a value of ${owner.what}`, owner, ...reading }, () => {
     const text = tryOrUndefined(() => JSON.stringify(value));
     if (text !== undefined) return text;
     const allowed = 'a value that JSON can hold: no function, no bigint, no object that contains itself';

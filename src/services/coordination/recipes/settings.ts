@@ -201,7 +201,7 @@ export class Settings<Value> {
     const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_OPTION_KEYS, this.#owner);
     const { checked, stored } = checkForStorage(copyData(value), this.#check);
     const isTyped = !this.#hasCheck || !isRestored(stored, checked, this.#check);
-    const copy = JSON.parse(toJson('value', stored, this.#owner, isTyped)) as Value;
+    const copy = JSON.parse(toJson('value', stored, this.#owner, { isTyped })) as Value;
     return { ...(await holdProcessUntil(this.#store.clock, this.#set(copy, options, { signal }))), value: checked };
   }
 

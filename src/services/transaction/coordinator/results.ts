@@ -1,6 +1,6 @@
 /** Encodes the results of sagas and steps, and the values of events, as JSON for the store. */
 import type { Outcome } from '../../../base/core/errors.ts';
-import { warnOfJsonChange, encodeJson } from '../../../base/core/json-loss.ts';
+import { encodeJson } from '../../../base/core/json-loss.ts';
 import type { LogOptions } from '../../../base/core/report.ts';
 import { FinalError } from '../../../base/waiting/retry-decision.ts';
 import { checkJsonWithBigints } from '../../../traffic/rpc/json.ts';
@@ -35,11 +35,8 @@ const MAX_RESULT_LENGTH = 1_000_000;
  * @throws as {@link checkResult}
  */
 export function encodeResult(source: string, value: unknown, options: LogOptions, saga = ''): string {
-  const target = { label: `the result of ${source}`, scope: saga, owner: options, isTyped: true };
-  const json = checkResult(source, value, 'unknown');
-  // The step has already run, and the saga may never read its result. A refusal would abort the saga.
-  warnOfJsonChange(value, target);
-  return json;
+  const target = { label: `the result of ${source}`, scope: saga, owner: options, isTyped: true, isResult: true };
+  return encodeJson(value, target, () => checkResult(source, value, 'unknown'));
 }
 
 /** Encodes the input of a new saga. @throws as {@link checkResult}; QuorateError with code `not-encodable` */

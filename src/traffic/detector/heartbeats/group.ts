@@ -18,11 +18,16 @@ import { Sources } from '../../members/sources.ts';
 import type { Endpoint } from '../../members/endpoint.ts';
 import type { Heartbeats, HeartbeatsOptions } from './heartbeats.ts';
 
-type Options = Pick<HeartbeatsOptions, 'transport' | 'intervalMs' | 'watchAll' | 'onError' | 'log'>;
+type Options = Pick<
+  HeartbeatsOptions,
+  'transport' | 'intervalMs' | 'firstHeartbeatMs' | 'watchAll' | 'onError' | 'log'
+>;
 
 const NAME = 'this Heartbeats object';
 /** The longest time for which a source holds back its first list, so that the live peers can answer. */
 const MAX_WARM_UP_MS = 1000;
+/** How long the list waits for a silent peer by default. A long interval delays its suspicion, but not its answer. */
+const MAX_ANSWER_MS = 10_000;
 /** How many silent peers the error of `ready` names. */
 const MAX_NAMED_PEERS = 5;
 
@@ -53,6 +58,7 @@ export class HeartbeatGroup {
   /** When the wait for the first heartbeats ends; `Infinity` until there is a peer to wait for. */
   #warmUpEndsAt = Infinity;
   #cancelWarmUp: Cancel | undefined;
+  #cancelAnswerWait: Cancel | undefined;
 
   constructor(heartbeats: Heartbeats, clock: Clock, options: Options) {
     this.#heartbeats = heartbeats;
@@ -96,9 +102,20 @@ export class HeartbeatGroup {
 
   watch(id: NodeId): void {
     this.#watched.add(id);
-    if (id !== this.#options.transport.id) this.#awaited.add(id);
+    if (id !== this.#options.transport.id) this.#awaitAnswer(id);
     this.#startWarmUp();
     this.#refreshSoon().push(id);
+  }
+
+  #awaitAnswer(id: NodeId): void {
+    if (this.#awaited.size === 0 && this.#options.firstHeartbeatMs === undefined) {
+      this.#cancelAnswerWait?.();
+      this.#cancelAnswerWait = this.#clock.after(MAX_ANSWER_MS, () => {
+        this.#awaited.clear();
+        this.#changed();
+      });
+    }
+    this.#awaited.add(id);
   }
 
   unwatch(id: NodeId): void {
@@ -150,7 +167,7 @@ export class HeartbeatGroup {
     return this.#wasComplete || (this.#follower.isKnown && this.#hasHeardAll);
   }
 
-  ready(options?: ReadyOptions): Promise<void> {
+  async ready(options?: ReadyOptions): Promise<void> {
     const missing = (): string | undefined => {
       if (this.#hasHeardAll) return undefined;
       const { size } = this.#awaited;
@@ -159,7 +176,8 @@ export class HeartbeatGroup {
       const peers = size > MAX_NAMED_PEERS ? `${named} and ${size - MAX_NAMED_PEERS} more` : named;
       return `no heartbeat has come from ${peers}; start them, or allow more time than firstHeartbeatMs`;
     };
-    return this.#follower.ready(options, { missing });
+    await this.#follower.ready(options, { missing });
+    await this.#sources.applied();
   }
 
   endpoints(options: SourceOptions = {}): EndpointSource {
@@ -195,6 +213,7 @@ export class HeartbeatGroup {
 
   close(): void {
     this.#cancelWarmUp?.();
+    this.#cancelAnswerWait?.();
     this.#members?.close();
     this.#follower.close();
     this.#sources.close();

@@ -255,8 +255,9 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   /**
-   * Resolves when `members` is known, and each watched peer has sent a heartbeat or is suspected. `endpoints()` then
-   * lists every member that is up. Live peers answer at once; a member that is down delays this by `firstHeartbeatMs`.
+   * Resolves when `members` is known, and each watched peer has sent a heartbeat or has had the time for it.
+   * `endpoints()` then lists every member that is up, and the rings and balancers that follow it have that list. A live
+   * peer that lists this process answers at once. Any other delays this by 10 s, or by `firstHeartbeatMs` if you set it.
    * With `watchAll`, unknown peers get one interval, at most a second, to send a heartbeat.
    *
    * @throws QuorateError with code `not-ready` after `timeoutMs`, whose message says why; ClosedError; the signal's reason
@@ -271,7 +272,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    * `members` are kept.
    *
    * The first list comes when {@link Heartbeats.ready} would resolve. If a member is down, a provisional list comes after
-   * one interval, at most a second, and `isKnown` stays `false` until that member is suspected. A provisional list is
+   * one interval, at most a second, and `isKnown` stays `false` until the wait for that member ends. A provisional list is
    * never empty.
    *
    * CRDT replicas and `CausalBroadcast` get every watched peer that has not stopped, since they must outlast a brief

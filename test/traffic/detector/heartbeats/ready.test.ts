@@ -41,6 +41,35 @@ function follow(heartbeats: Heartbeats) {
 }
 
 describe('`ready`', () => {
+  it.each([[['a']], [['a', 'b', 'c']]])('resolves only after a following ring has the members %j', async (members) => {
+    const { clock, start } = createGroup();
+    const seen = members.map(async (id) => {
+      const [heartbeats, ring] = [start(id, { members }), new HashRing()];
+      void followEndpoints(ring, heartbeats.endpoints());
+      await heartbeats.ready();
+      return ring.nodes;
+    });
+    await clock.run(100);
+    expect(await Promise.all(seen)).toEqual(members.map(() => members));
+  });
+
+  it('does not wait for a reader of the program that has stopped reading', async () => {
+    const { start, stateAfter } = createGroup();
+    const heartbeats = start('a', { members: ['a'] });
+    heartbeats.endpoints()[Symbol.asyncIterator]();
+    expect(await stateAfter(100, heartbeats.ready())).toBe('ready');
+  });
+
+  it.each([
+    [undefined, 10_000],
+    [20_000, 20_000],
+  ])('with a long interval and `firstHeartbeatMs: %s`, waits %i ms for a dead member', async (firstHeartbeatMs, ms) => {
+    const { start, stateAfter } = createGroup();
+    const options = { members: ['a', 'b'], intervalMs: 5000, ...(firstHeartbeatMs && { firstHeartbeatMs }) };
+    const ready = start('a', options).ready();
+    expect([await stateAfter(ms - 1, ready), await stateAfter(1000, ready)]).toEqual(['pending', 'ready']);
+  });
+
   it('resolves when all members have answered, without waiting for their next scheduled heartbeat', async () => {
     const { clock, start, stateAfter } = createGroup();
     const options = { members: ['a', 'b'], intervalMs: 3_600_000 };

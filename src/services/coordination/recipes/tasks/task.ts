@@ -136,7 +136,7 @@ export class RunningTask implements Task {
 
   async checkpoint(value: unknown): Promise<void> {
     // Copy the value now, because the handler may change it before the write starts.
-    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner, false));
+    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner, { isTyped: false }));
     const writing = this.#lastWrite.then(() => this.#write(checkpoint));
     this.#lastWrite = writing.catch(() => {});
     await writing;

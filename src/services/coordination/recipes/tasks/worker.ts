@@ -297,7 +297,9 @@ export class TaskWorker {
     try {
       const returned = (await this.#runHandler(task)) ?? null;
       handlerSucceeded = true;
-      const result: unknown = JSON.parse(toJson('the result', returned, table.owner));
+      const result: unknown = JSON.parse(
+        toJson('the result', returned, table.owner, { isTyped: true, isResult: true }),
+      );
       const stored = await task.flushCheckpoints();
       if (task.parts !== null) await rules.split(stored, task.parts, workerEnded);
       else await rules.finish(stored, await postponedReminder, result, workerEnded);
