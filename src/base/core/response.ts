@@ -5,10 +5,33 @@
 import { QuorateError } from './errors.ts';
 import { isError } from './reason.ts';
 
-/** Whether a value is a `Response` that is not `ok`, from `fetch` or from a package such as undici or node-fetch. */
-export function isErrorResponse(value: unknown): value is Response {
-  type MaybeResponse = Partial<Response> | null | undefined;
-  return (value as MaybeResponse)?.ok === false && typeof (value as Partial<Response>).headers?.get === 'function';
+/** The fields of a response from `fetch`, `node:http` or undici's `request`. */
+interface HttpResponse {
+  readonly ok?: unknown;
+  readonly status?: number;
+  readonly statusCode?: unknown;
+  readonly headers?: { get?(name: string): unknown; readonly 'retry-after'?: unknown };
+  readonly pipe?: unknown;
+  readonly body?: { readonly pipe?: unknown } | null;
+}
+
+/**
+ * Returns the status of a response that is not `ok`, which means outside 200 to 299. Plain data that merely records a
+ * status is not a response: it has no `Headers` and no stream.
+ */
+export function failedStatusOf(value: unknown): number | undefined {
+  const response = value as HttpResponse | null | undefined;
+  if (response?.ok === false && typeof response.headers?.get === 'function') return response.status;
+  const status = response?.statusCode;
+  if (typeof status !== 'number' || (status >= 200 && status < 300)) return undefined;
+  return typeof (response!.pipe ?? response!.body?.pipe) === 'function' ? status : undefined;
+}
+
+/** The header `Retry-After` of a response; empty if there is none. */
+export function retryAfterHeaderOf(response: unknown): string {
+  const headers = (response as HttpResponse | null | undefined)?.headers;
+  const header = headers?.get?.('retry-after') ?? headers?.['retry-after'];
+  return typeof header === 'string' ? header : '';
 }
 
 /**
@@ -19,8 +42,8 @@ export function isErrorResponse(value: unknown): value is Response {
  */
 export function throwIfFailure(name: string, result: unknown): void {
   if (isError(result)) throw result;
-  if (!isErrorResponse(result)) return;
-  const { status } = result;
+  const status = failedStatusOf(result);
+  if (status === undefined) return;
   const outcome = status >= 400 && status < 500 ? 'failed' : 'unknown';
   throw new QuorateError('not-received', `${name} was answered with HTTP status ${status}`, { cause: result, outcome });
 }

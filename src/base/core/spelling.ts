@@ -3,24 +3,35 @@
 /** If one of these options is misspelled, a port, connection or file is left unprotected. */
 const SECURITY_OPTIONS: readonly string[] = ['secret', 'tls', 'token', 'keys', 'password', 'encryption'];
 
-/** Maps other libraries' option names to ours. */
+/** Maps other libraries' option names, in lowercase and without a unit, to ours. */
 const SYNONYMS: Readonly<Record<string, string>> = {
   ssl: 'tls',
   pass: 'password',
   pwd: 'password',
   user: 'username',
   encrypted: 'encryption',
+  secret: 'signer',
   dir: 'directory',
   meta: 'metadata',
+  jobid: 'id',
   startafter: 'runAt',
+  expectedversion: 'expected',
+  ifversion: 'ifRevision',
+  maxage: 'ttlMs',
+  retries: 'maxAttempts',
+  maxretries: 'maxAttempts',
+  healthcheck: 'checks',
 };
 
-const UNIT = /^(ms|millis|milliseconds|s|secs?|seconds|mins|minutes|hours|days|bytes|[kmg]i?b)$/;
+const UNIT = /_(in_)?(ms|millis|milliseconds|s|secs?|seconds|mins?|minutes|hrs|hours|days|bytes|[kmg]i?b)$/;
 
 /** Splits a name in camel, snake or kebab case into lowercase words, without a trailing unit. */
 function wordsOf(name: string): string[] {
-  const words = name.split(/[-_]|(?<=[a-z])(?=[A-Z])/).map((word) => word.toLowerCase());
-  return words.length > 1 && UNIT.test(words.at(-1)!) ? words.slice(0, -1) : words;
+  return name
+    .replace(/-|(?<=[a-z])(?=[A-Z])/g, '_')
+    .toLowerCase()
+    .replace(UNIT, '')
+    .split('_');
 }
 
 /**
@@ -33,18 +44,16 @@ export function findIntendedOption(
   knownKeys: readonly string[],
 ): string | undefined {
   const stem = wordsOf(key).join('');
-  const findWithinTypos = (typos: number, minLength: number): string | undefined =>
-    knownKeys.find((name) => {
-      const other = wordsOf(name).join('');
-      const isClose = (a: string, b: string): boolean => b.length >= minLength && isWithinEditDistance(a, b, typos);
-      return isClose(stem, other) || isClose(key.toLowerCase(), name.toLowerCase());
-    });
-  const misspelled = findWithinTypos(0, 0) ?? findWithinTypos(1, 3) ?? findWithinTypos(2, 8);
-  // A looser match counts only if it would enable or set an option that is missing. `ssl: false` enables nothing.
-  if (misspelled !== undefined || !options[key]) return misspelled;
+  const findClose = (names: readonly string[], isClose: (a: string, b: string) => boolean): string | undefined =>
+    names.find((name) => isClose(stem, wordsOf(name).join('')) || isClose(key.toLowerCase(), name.toLowerCase()));
+  const misspelled = findClose(knownKeys, (a, b) => a === b) ?? findClose(knownKeys, isTypoOf);
+  // A looser match counts only if it would set an option that is missing. `ssl: false` sets nothing.
+  if (misspelled !== undefined || (!options[key] && options[key] !== 0)) return misspelled;
   const missing = knownKeys.filter((name) => options[name] === undefined).sort((a, b) => a.length - b.length);
-  const synonym = missing.find((name) => name === SYNONYMS[stem]);
-  if (synonym !== undefined) return synonym;
+  const similar =
+    missing.find((name) => name === SYNONYMS[stem]) ??
+    findClose(missing, (a, b) => b.length >= 8 && isWithinEditDistance(a, b, 2));
+  if (similar !== undefined) return similar;
   // A quantity without its qualifier, such as `timeout` for `callTimeoutMs`.
   if (typeof options[key] === 'number')
     return missing.find((name) => wordsOf(name).some((_, at, words) => words.slice(at).join('') === stem));
@@ -54,13 +63,20 @@ export function findIntendedOption(
   );
 }
 
+/** Whether a word has one typo. A short word with one other letter is usually another word, such as `mode` and `node`. */
+function isTypoOf(word: string, intended: string): boolean {
+  const isOtherWord =
+    word.length <= 4 && word.length === intended.length && [...word].some((c) => !intended.includes(c));
+  return intended.length >= 3 && !isOtherWord && isWithinEditDistance(word, intended, 1);
+}
+
 /**
  * Suggests the name that was probably meant. Prefers at most one typo, then the shortest substring match, then two
  * typos.
  */
 export function suggestName(name: string, knownKeys: readonly string[]): string | undefined {
   const normalize = (text: string): string => text.toLowerCase().replace(/[-_]/g, '');
-  const target = Object.hasOwn(SYNONYMS, normalize(name)) ? SYNONYMS[normalize(name)]! : normalize(name);
+  const target = normalize(knownKeys.find((key) => key === SYNONYMS[normalize(name)]) ?? name);
   const contains = (whole: string, part: string): boolean => part.length > 2 && whole.includes(part);
   const byLength = [...knownKeys].sort((a, b) => a.length - b.length);
   const findWithinTypos = (typos: number): string | undefined =>

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../base/core/errors.ts';
 import { isServerFailure } from '../../base/core/http-status.ts';
 import { isError } from '../../base/core/reason.ts';
-import { isErrorResponse } from '../../base/core/response.ts';
+import { failedStatusOf } from '../../base/core/response.ts';
 import type { WaitOptions } from '../resilience/policy.ts';
 
 export type { Nodes, NodesLike } from '../../base/core/weighted-nodes.ts';
@@ -150,7 +150,8 @@ export class NoNodeError extends QuorateError {
 export function readResult(value: RequestResult | undefined): RequestResult | undefined {
   if (value === undefined || typeof value?.failed === 'boolean') return value;
   if (isError(value)) return value.name === 'AbortError' ? { aborted: true } : { failed: true };
-  return isErrorResponse(value) ? { failed: isServerFailure(value.status) } : value;
+  const status = failedStatusOf(value);
+  return status === undefined ? value : { failed: isServerFailure(status) };
 }
 
 /** Wraps a lease. The result of the first call of `done` goes to the lease, and then to `onDone`. */

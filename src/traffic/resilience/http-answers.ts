@@ -4,23 +4,23 @@
  */
 import type { Clock } from '../../base/core/clock.ts';
 import { isUnavailable, isErrorStatus, responseStatusOf } from '../../base/core/http-status.ts';
-import { causesOf, retryAfterOf } from '../../base/core/reason.ts';
+import { isError, causesOf, retryAfterOf } from '../../base/core/reason.ts';
 import { warnOnce } from '../../base/core/report.ts';
-import { isErrorResponse } from '../../base/core/response.ts';
+import { failedStatusOf, retryAfterHeaderOf } from '../../base/core/response.ts';
 import { parseRetryAfter } from '../../base/core/system.ts';
 
 /** Policies count only temporary errors as failures. Any other status would recur, even with a healthy server. */
 const isTemporaryStatus = (status: number): boolean => isUnavailable(status) && status !== 505;
 
-/** The fields used from a `Response`, including responses from `undici` and `node-fetch`. */
-interface HttpResponse {
-  readonly headers?: { get?(name: string): unknown; readonly 'retry-after'?: unknown };
-  readonly body?: { cancel?(): Promise<void>; destroy?(): void } | null;
+/** The body of a response: a web stream or a Node.js stream. */
+interface Body {
+  cancel?(): Promise<void>;
+  on?(event: 'error', listener: () => void): { destroy(): void };
 }
 
 /** An error with the `response` field that HTTP clients such as axios, got and ky add. */
 interface HttpError extends Error {
-  readonly response?: HttpResponse | null;
+  readonly response?: unknown;
 }
 
 /**
@@ -37,11 +37,11 @@ export class ReturnedFailure extends Error {
   }
 }
 
-/** Returns a {@link ReturnedFailure} if the result is a failed `Response`, otherwise `undefined`. */
-export function responseFailureOf(result: unknown): ReturnedFailure | undefined {
-  return isErrorResponse(result) && isTemporaryStatus(result.status)
-    ? new ReturnedFailure(result.status, result)
-    : undefined;
+/** The failure that a task has returned: an `Error` as it is, or a {@link ReturnedFailure} for a failed response. */
+export function returnedFailureOf(result: unknown): Error | undefined {
+  if (isError(result)) return result;
+  const status = failedStatusOf(result);
+  return status !== undefined && isTemporaryStatus(status) ? new ReturnedFailure(status, result) : undefined;
 }
 
 /**
@@ -61,9 +61,10 @@ export function tryClassify<T>(judge: () => T): T | undefined {
 
 /** Frees the connection of a `Response` that nobody will read. */
 export function discard(response: unknown): void {
-  const body = (response as HttpResponse | undefined)?.body;
-  body?.cancel?.().catch(() => {}); // rejects if the task has already read the body
-  body?.destroy?.();
+  if (failedStatusOf(response) === undefined) return;
+  const body = (response as { readonly body?: Body | null }).body ?? (response as Body); // `node:http` has no `body`
+  body.cancel?.().catch(() => {}); // rejects if the task has already read the body
+  body.on?.('error', () => {}).destroy();
 }
 
 /** The HTTP status from 400 to 599 that an error or one of its causes has. */
@@ -76,8 +77,7 @@ export function statusOf(error: unknown): number | undefined {
 /** How long an error asks its caller to wait, by `retryAfterMs` or by the header `Retry-After`; 0 if it does not. */
 export function requestedWaitOf(error: unknown, clock: Clock): number {
   const header = (causesOf(error) as HttpError[])
-    .map(({ response }) => response?.headers)
-    .map((headers) => headers?.get?.('retry-after') ?? headers?.['retry-after'])
-    .find((text) => typeof text === 'string');
+    .map(({ response }) => retryAfterHeaderOf(response))
+    .find((text) => text !== '');
   return retryAfterOf(error) ?? parseRetryAfter(header ?? '', clock) ?? 0;
 }

@@ -4,7 +4,7 @@ import { ignoreRejection } from '../../base/core/callback-results.ts';
 import { checkClock, systemRandom } from '../../base/core/system.ts';
 import { onAbort } from '../../base/waiting/index.ts';
 import { TimeWindow } from './breaker/outcome-window.ts';
-import { responseFailureOf, tryClassify } from './http-answers.ts';
+import { returnedFailureOf, tryClassify } from './http-answers.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.ts';
 import { isOutOfTime, verdictOf, type Verdict } from './verdict.ts';
 
@@ -133,7 +133,7 @@ export class AdaptiveThrottle implements Policy {
     let isAccepted = true;
     try {
       const result = await task(signal);
-      const failure = responseFailureOf(result);
+      const failure = returnedFailureOf(result);
       isAccepted =
         failure === undefined || tryClassify(() => ignoreRejection(this.#judge(failure, signal))) !== 'failed';
       return result;

@@ -1,5 +1,6 @@
+import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { isErrorResponse, throwIfFailure } from '../../../src/base/core/response.ts';
+import { failedStatusOf, retryAfterHeaderOf, throwIfFailure } from '../../../src/base/core/response.ts';
 
 it.each([
   [302, 'unknown'],
@@ -28,8 +29,16 @@ it.each([new Response(), { ok: false, status: 500 }, null, false])('the result %
   expect(() => throwIfFailure('write', result)).not.toThrow();
 });
 
-it('a value is an error response only if `ok` is false and its headers have `get`', () => {
-  const response = { ok: false, headers: new Map() };
-  const others = [null, undefined, { ok: false }, { ok: false, headers: {} }, { headers: new Map() }];
-  expect([...others, response].filter(isErrorResponse)).toEqual([response]);
+it.each([
+  ['`fetch`', { ok: false, status: 503, headers: new Map() }, 503],
+  ['`node:http`', Object.assign(Readable.from([]), { statusCode: 503 }), 503],
+  ['undici', { statusCode: 302, body: Readable.from([]) }, 302],
+  ['undici that is ok', { statusCode: 299, body: Readable.from([]) }, undefined],
+  ['plain data', { ok: false, status: 404, statusCode: 404, headers: {}, body: 'not found' }, undefined],
+])('`failedStatusOf` recognizes only failed responses, given %s', (_, response, status) => {
+  expect(failedStatusOf(response)).toBe(status);
+});
+
+it.each([new Headers({ 'retry-after': '5' }), { 'retry-after': '5' }])('`Retry-After` is read from %o', (headers) => {
+  expect(retryAfterHeaderOf({ headers })).toBe('5');
 });

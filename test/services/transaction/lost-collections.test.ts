@@ -24,9 +24,13 @@ it('a fence, an outbox and tasks refuse a Map or Set whose entries JSON drops', 
 it('a task whose result JSON changes runs once, with a warning', async () => {
   const log = vi.fn();
   await using store = memoryStore({ log });
-  const [tasks, handler] = [new Tasks(store, 'jobs'), vi.fn(() => ({ average: NaN }))];
+  const tasks = new Tasks(store, 'jobs');
+  const stop = new AbortController();
+  const handler = vi.fn(() => ({ average: NaN }));
   await tasks.add('a', 1);
-  await using _ = await tasks.work(handler);
-  expect(await tasks.result('a')).toEqual({ average: null });
+  const working = tasks.work(handler, { signal: stop.signal });
+  await expect.poll(() => tasks.get('a')).toMatchObject({ state: 'done', result: { average: null } });
+  stop.abort();
+  await working;
   expect([handler.mock.calls.length, log.mock.calls.length]).toEqual([1, 1]);
 });

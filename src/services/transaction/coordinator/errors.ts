@@ -10,7 +10,7 @@ import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../b
 import { isDefiniteRefusal } from '../../../base/core/outcome.ts';
 import { causesOf, isError, reasonOf } from '../../../base/core/reason.ts';
 import type { WarningOwner } from '../../../base/core/report.ts';
-import { isErrorResponse } from '../../../base/core/response.ts';
+import { failedStatusOf, retryAfterHeaderOf } from '../../../base/core/response.ts';
 import { parseRetryAfter } from '../../../base/core/system.ts';
 import { FinalError } from '../../../base/waiting/retry-decision.ts';
 import { fullReasonOf, isPermanent } from '../../../io/sql/errors.ts';
@@ -113,8 +113,8 @@ const TEMPORARY_STATUSES: readonly number[] = [401, 408, 425, 429];
 export function checkResponse(result: unknown, clock: Clock, owner?: WarningOwner): void {
   warnIfRedirected('a step of a transaction', result, owner);
   if (isError(result)) throw result;
-  if (!isErrorResponse(result)) return;
-  const { status, headers } = result;
+  const status = failedStatusOf(result);
+  if (status === undefined) return;
   const message = `the service answered with status ${status}`;
   const isRefusal = status >= 400 && status < 500;
   const error =
@@ -122,7 +122,7 @@ export function checkResponse(result: unknown, clock: Clock, owner?: WarningOwne
       ? new FinalError(message, { outcome: 'unknown' })
       : new QuorateError('not-received', message, { outcome: 'unknown' });
   if (isRefusal) httpRefusals.add(error);
-  const retryAfterMs = parseRetryAfter(headers.get('retry-after') ?? '', clock);
+  const retryAfterMs = parseRetryAfter(retryAfterHeaderOf(result), clock);
   throw retryAfterMs === undefined ? error : Object.assign(error, { retryAfterMs });
 }
 

@@ -1,8 +1,9 @@
 /** The types, tracing channels and helpers that the outbox, the inbox and notifications share. */
 import type { Clock } from '../../../base/core/clock.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
+import { isError } from '../../../base/core/reason.ts';
 import { warnerOf, warnOnce as warnProcessOnce, type WarningOwner, type WarnOnce } from '../../../base/core/report.ts';
-import { throwIfFailure, isErrorResponse } from '../../../base/core/response.ts';
+import { failedStatusOf, retryAfterHeaderOf } from '../../../base/core/response.ts';
 import { parseRetryAfter, systemRandom } from '../../../base/core/system.ts';
 import { tracingChannel, type TracedWork } from '../../../io/requests/traced.ts';
 
@@ -60,13 +61,12 @@ export function throwIfErrorResponse(
   name = 'a send function',
 ): void {
   warnIfRedirected(name, answer, warnOnce);
+  if (isError(answer)) throw answer;
   // Any object with `ok: false` counts as a failure, because some SDKs report errors that way.
-  const { ok, status } = Object(answer) as Partial<Response>;
-  if (ok !== false) return throwIfFailure(name, answer);
+  const { ok, status = failedStatusOf(answer) } = Object(answer) as Partial<Response>;
+  if (ok !== false && failedStatusOf(answer) === undefined) return;
   const error = new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
-  const requestedMs = isErrorResponse(answer)
-    ? parseRetryAfter(answer.headers.get('retry-after') ?? '', clock)
-    : undefined;
+  const requestedMs = parseRetryAfter(retryAfterHeaderOf(answer), clock);
   throw requestedMs === undefined
     ? error
     : Object.assign(error, { retryAfterMs: Math.min(requestedMs, MAX_RETRY_AFTER_MS) });

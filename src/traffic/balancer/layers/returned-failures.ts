@@ -1,6 +1,5 @@
 /** Lets retries and hedges treat a failure that `send` returns like one that it throws. */
-import { isError } from '../../../base/core/reason.ts';
-import { discard, responseFailureOf } from '../../resilience/http-answers.ts';
+import { discard, returnedFailureOf } from '../../resilience/http-answers.ts';
 import type { Send } from './attempts.ts';
 
 /**
@@ -19,7 +18,7 @@ export async function withReturnedFailures<T>(send: Send<T>, run: (send: Send<T>
     return await run(async (node, attempt) => {
       discardReturned();
       const value = await send(node, attempt);
-      const failure = isError(value) ? value : responseFailureOf(value);
+      const failure = returnedFailureOf(value);
       if (failure === undefined) return value;
       returned.set(failure, value);
       if (hasEnded) discardReturned();

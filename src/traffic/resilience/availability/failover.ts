@@ -11,7 +11,7 @@ import {
 } from '../breaker/circuit-breaker.ts';
 import { ExtendedWindow } from '../breaker/outcome-window.ts';
 import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from '../calls/repeating.ts';
-import { discard, responseFailureOf, tryClassify } from '../http-answers.ts';
+import { discard, returnedFailureOf, tryClassify } from '../http-answers.ts';
 import type { CallOptions } from '../policy.ts';
 import { breakerVerdictOf, isFinalError, isNotYet, type Verdict } from '../verdict.ts';
 
@@ -119,7 +119,7 @@ export class Failover {
         try {
           if (isLastResort && breaker.status().forced) continue;
           const result = await (isLastResort ? call(checkSignal(options.signal)) : breaker.run(call, options));
-          const failure = responseFailureOf(result);
+          const failure = returnedFailureOf(result);
           this.#isFollower[index] = false;
           if (isLastResort && failure === undefined && !breaker.status().forced) breaker.force(null);
           if (failure === undefined || tryClassify(() => this.#shouldFailOver(failure)) !== true) return result;

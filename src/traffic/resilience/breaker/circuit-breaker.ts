@@ -5,7 +5,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo 
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { checkClock, systemRandom } from '../../../base/core/system.ts';
 import { exponentialMs } from '../../../base/waiting/index.ts';
-import { responseFailureOf, tryClassify } from '../http-answers.ts';
+import { returnedFailureOf, tryClassify } from '../http-answers.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 import { breakerVerdictOf, type Verdict } from '../verdict.ts';
 import { CountWindow, TimeWindow, type OutcomeWindow } from './outcome-window.ts';
@@ -292,7 +292,7 @@ export class CircuitBreaker implements Policy {
     return {
       succeeded: (value) => {
         const now = this.#clock.now();
-        const failure = responseFailureOf(value);
+        const failure = returnedFailureOf(value);
         const verdict = failure && tryClassify(() => judge(failure, signal));
         this.leave(pass, now > slowAt ? 'failed' : (verdict ?? 'succeeded'), now);
         return value;

@@ -8,7 +8,7 @@ import { hasBrand, isQuorateError } from '../../../base/core/errors.ts';
 import { afterEffects } from '../../../base/core/outcome.ts';
 import { checkClock, systemRandom } from '../../../base/core/system.ts';
 import { backOffMs, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.ts';
-import { requestedWaitOf, discard, responseFailureOf, ReturnedFailure, tryClassify } from '../http-answers.ts';
+import { requestedWaitOf, discard, returnedFailureOf, ReturnedFailure, tryClassify } from '../http-answers.ts';
 import { signalOf, type CallOptions, type Policy, type Task, type RefusedError } from '../policy.ts';
 import { RetryBudget } from '../retry-budget.ts';
 import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from './repeating.ts';
@@ -130,7 +130,7 @@ export class Retry implements Policy {
       let failure: unknown;
       try {
         const result = await task(signal);
-        failure = responseFailureOf(result);
+        failure = returnedFailureOf(result);
         ms = failure ? tryClassify(() => this.#nextDelay(failure, attempt, signal)) : undefined;
         if (ms === undefined) {
           recordLastError(signal);

@@ -6,7 +6,7 @@ import { causesOf, isResourceExhausted } from '../../../base/core/reason.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { checkClock } from '../../../base/core/system.ts';
 import { holdRequest } from '../../../base/waiting/index.ts';
-import { responseFailureOf, statusOf, tryClassify } from '../http-answers.ts';
+import { returnedFailureOf, statusOf, tryClassify } from '../http-answers.ts';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 import { isOutOfTime, quorateCauseOf } from '../verdict.ts';
 import { gradient2, type ConcurrencyAlgorithm } from './algorithm.ts';
@@ -122,7 +122,7 @@ export class ConcurrencyLimiter implements Policy {
     const release = holdRequest();
     try {
       const value = await task(signal);
-      const failure = responseFailureOf(value);
+      const failure = returnedFailureOf(value);
       if (failure === undefined) result = 'succeeded';
       else if (tryClassify(() => ignoreRejection(this.#isDrop(failure, signal)))) result = 'dropped';
       return value;

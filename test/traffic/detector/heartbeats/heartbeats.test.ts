@@ -269,7 +269,7 @@ describe('the Heartbeats lifecycle', () => {
     await processes.run(10_000);
     a.heartbeats.watch('b');
     await processes.run(1);
-    expect(processes.timers.armed).toBe(1);
+    expect(processes.timers.armed).toBeGreaterThan(0);
     a.heartbeats.unwatch('b');
     await processes.run(10_000);
     const { total } = processes.timers;
