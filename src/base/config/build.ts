@@ -6,7 +6,8 @@ import type { StandardSchema } from '../core/standard-schema.ts';
 import { ConfigError, formatProblem, type ConfigProblem } from './config-error.ts';
 import { findUnset, withoutSettings } from './empty-strings.ts';
 import { checkTruthyStrings, coerceBehindFallbacks } from './fallbacks.ts';
-import { checkIgnoredVariables, checkReplaced, checkSpelling } from './lost-settings.ts';
+import { checkIgnoredVariables, checkReplaced } from './lost-settings.ts';
+import { checkSpelling } from './misspellings.ts';
 import { SchemaNames, matchSpelling, type ReportProblem } from './schema-names.ts';
 import { validateCoercing, pathOf, type CoercedResult } from './coercion.ts';
 import { ReferenceResolver } from './references.ts';
@@ -56,9 +57,9 @@ export async function buildSettings<Value>(
   const coerced = await coerceBehindFallbacks(schema, input, result.value);
   const { value } = coerced;
   await checkTruthyStrings(schema, coerced, reportProblem);
-  const checked = { layers, names, references, input, value };
+  const checked = { schema, layers, names, references, input, value };
   checkSecrets(value, references, reportProblem);
-  checkSpelling(checked, reportProblem, collectInto(notices, layers));
+  await checkSpelling(checked, reportProblem, collectInto(notices, layers));
   checkIgnoredVariables(checked, reportProblem);
   throwIfAny(problems);
   // Collect the settings that had no effect: unknown names, with or without a value, and values that the schema
@@ -69,11 +70,7 @@ export async function buildSettings<Value>(
     [...names.findUnknown(input), ...coerced.replaced, ...unknownEmptyPaths].map((path) => [pathKey(path), path]),
   );
   const ignored = Array.from(paths.values(), (path) => `${path.join('.')} (${locationOf(layers, path)})`);
-  const warnings = new Set([
-    ...layers.flatMap((layer) => layer.warnings ?? []),
-    ...references.warnings,
-    ...notices.map(formatProblem),
-  ]);
+  const warnings = new Set([...references.warnings, ...notices.map(formatProblem)]);
   return { value: freeze(value), ignored, warnings: [...warnings] };
 }
 
@@ -92,7 +89,7 @@ async function buildFinalDraft<Value>(
   for (;;) {
     const draft = await buildDraft(layers, schema, names);
     if (await names.learn(schema, draft.input)) continue;
-    const rest = withoutSettings(draft.layers, await findUnset(schema, draft, unset));
+    const rest = withoutSettings(draft.layers, await findUnset(schema, names, draft, unset));
     if (rest.removed.length === 0) return { draft, unset };
     unset.push(...rest.removed);
     ({ layers } = rest);

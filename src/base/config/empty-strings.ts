@@ -2,52 +2,72 @@
  * Compose and CI systems pass a variable without a value as an empty string. Unless the schema takes it as a string or
  * a list, it counts as not set, so that an earlier source or the schema's default applies.
  */
-import type { StandardSchema } from '../core/standard-schema.ts';
+import type { SchemaIssue, StandardSchema } from '../core/standard-schema.ts';
 import { pathOf, stringsIn, tryValidate, type CoercedResult } from './coercion.ts';
+import { coerceBehindFallbacks } from './fallbacks.ts';
+import type { SchemaNames } from './schema-names.ts';
 import type { ConfigLayer, ConfigValues } from './source.ts';
 import { createReplacer, isGroup, pathKey, valueAt, type Path } from './tree.ts';
 
 /**
- * Finds the empty strings that the schema rejects, or turns into a number or boolean as `z.coerce` does. Also finds the
- * groups that have held nothing else, unless the schema needs them.
+ * Finds the empty strings that the schema rejects, replaces with a fallback, or turns into a number or boolean as
+ * `z.coerce` does. Once there are none, finds the optional groups that hold nothing but empty strings.
  *
  * @param removed - the paths that earlier calls have found
  */
 export async function findUnset(
   schema: StandardSchema,
+  names: SchemaNames,
   { input, result }: CoercedResult<unknown>,
   removed: readonly Path[],
 ): Promise<Path[]> {
-  const emptyStrings = stringsIn(input, []).flatMap(([path, text]) => (text.trim() === '' ? [path] : []));
-  const emptyGroups = removed
-    .map((path) => path.slice(0, -1))
-    .filter(
-      (path) => isGroup(valueAt(input, path)) && path.length > 0 && Object.keys(valueAt(input, path)!).length === 0,
-    );
-  if (result.issues !== undefined) {
-    const rejected = result.issues.map(pathOf);
-    const rejectedKeys = new Set(rejected.flatMap((path) => [pathKey(path), pathKey(path.slice(0, -1))]));
-    return [...emptyStrings, ...emptyGroups].filter((path) => rejectedKeys.has(pathKey(path)));
-  }
-  const accepts = async (path: Path, value: unknown): Promise<boolean> =>
-    (await tryValidate(schema, createReplacer()(input, path, value))).issues === undefined;
+  const emptyStrings = stringsIn(input, []).flatMap(([path, text]) =>
+    isEmpty(text) && !names.isUnknown(path) ? [path] : [],
+  );
+  const rejected = result.issues?.map(pathOf) ?? [];
+  const hasChanged = (value: unknown): boolean => emptyStrings.some((path) => !isEmpty(valueAt(value, path)));
+  const hits =
+    result.issues === undefined && hasChanged(result.value)
+      ? (await coerceBehindFallbacks(schema, input, result.value)).hits
+      : [];
+  const refused = new Set([...rejected, ...hits].map(pathKey));
+  const issuesWith = async (path: Path, value: unknown): Promise<readonly SchemaIssue[] | undefined> =>
+    (await tryValidate(schema, createReplacer()(input, path, value))).issues;
   const unset: Path[] = [];
   for (const path of emptyStrings) {
-    const type = typeof valueAt(result.value, path);
+    const type = result.issues === undefined && typeof valueAt(result.value, path);
     // A schema that refuses booleans may test a string for emptiness on purpose.
-    if (type === 'number' || type === 'bigint' || (type === 'boolean' && (await accepts(path, false))))
-      unset.push(path);
+    const isCoerced =
+      type === 'number' || type === 'bigint' || (type === 'boolean' && (await issuesWith(path, false)) === undefined);
+    if (isCoerced || refused.has(pathKey(path))) unset.push(path);
   }
-  for (const path of emptyGroups) {
-    const [parent, name] = [path.slice(0, -1), path.at(-1)!];
-    const group = valueAt(input, parent);
-    if (isGroup(group) && (await accepts(parent, omit(group, new Set([name]))))) unset.push(path);
+  if (unset.length > 0) return unset;
+
+  // A group that was written as `{}` is no empty variable, and stays.
+  const rejectedGroups = rejected
+    .flatMap(prefixesOf)
+    .filter((path) => Object.keys(valueAt(input, path) ?? {}).length > 0);
+  const groups = new Map([...removed.flatMap(prefixesOf), ...rejectedGroups].map((path) => [pathKey(path), path]));
+  const earlier = new Set(rejected.map(pathKey));
+  for (const path of groups.values()) {
+    const [parent, group] = [valueAt(input, path.slice(0, -1)), valueAt(input, path)];
+    if (!isGroup(parent) || !isGroup(group) || !isEmpty(group)) continue;
+    const others = Object.fromEntries(Object.entries(parent).filter(([name]) => name !== path.at(-1)));
+    const issues = await issuesWith(path.slice(0, -1), others);
+    // The group is optional if its absence causes no new issue. A schema that throws gives an empty list.
+    if (issues === undefined || (issues.length > 0 && issues.every((issue) => earlier.has(pathKey(pathOf(issue))))))
+      unset.push(path);
   }
   return unset;
 }
 
-function omit(group: ConfigValues, names: ReadonlySet<string>): ConfigValues {
-  return Object.fromEntries(Object.entries(group).filter(([name]) => !names.has(name)));
+function isEmpty(value: unknown): boolean {
+  if (Array.isArray(value) || isGroup(value)) return Object.values(value).every(isEmpty);
+  return typeof value === 'string' && value.trim() === '';
+}
+
+function prefixesOf(path: Path): Path[] {
+  return path.map((_, i) => path.slice(0, i + 1));
 }
 
 /**

@@ -32,13 +32,19 @@ const CANDIDATE_PICKERS: readonly ((candidates: readonly unknown[]) => unknown)[
  *
  * @param input - settings that the schema accepts
  * @param value - the schema's output for those settings
- * @returns the input and output after coercion, and the paths of the strings that still hit a fallback
+ * @returns the input and output after coercion, the paths of the strings that may still hit a fallback (`hits`), and
+ *   of those that certainly do (`replaced`)
  */
 export async function coerceBehindFallbacks<Value>(
   schema: StandardSchema<unknown, Value>,
   input: unknown,
   value: Value,
-): Promise<{ readonly input: unknown; readonly value: Value; readonly replaced: readonly Path[] }> {
+): Promise<{
+  readonly input: unknown;
+  readonly value: Value;
+  readonly hits: readonly Path[];
+  readonly replaced: readonly Path[];
+}> {
   const strings = stringsIn(input, []).map(([path, text]) => ({
     path,
     candidates: coercionsOf(text),
@@ -64,11 +70,10 @@ export async function coerceBehindFallbacks<Value>(
     const result = await tryValidate(schema, input);
     if (result.issues === undefined) value = result.value;
   }
-  // Do not report a setting that is absent from the output, because the schema may have renamed it.
-  const replacedByFallback = remaining.filter(
-    ({ candidates, output }) => output !== undefined && !candidates.some((candidate) => isDeepEqual(candidate, output)),
-  );
-  return { input, value, replaced: replacedByFallback.map(({ path }) => path) };
+  const hits = remaining.filter(({ candidates, output }) => !candidates.some((other) => isDeepEqual(other, output)));
+  // A setting that is absent from the output may have been renamed by the schema.
+  const replaced = hits.filter(({ output }) => output !== undefined);
+  return { input, value, hits: hits.map(({ path }) => path), replaced: replaced.map(({ path }) => path) };
 }
 
 /**

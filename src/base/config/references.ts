@@ -17,6 +17,10 @@ const MAX_CHAIN_LENGTH = 100;
 /** Matches text that is ambiguous after a setting's `:-` or `:+`: a signed number, or an offset such as `-05:00`. */
 const AMBIGUOUS_NUMBER = /^(?!0$)\d+(?:[.:]\d+)?$/;
 const SIGN_HINT = 'write ${name:5} for a default of five, or ${name:--5} for minus five';
+/** Matches a name after a `$`, as a shell reads it. It leaves out `$_`, since shells always set that variable. */
+const BARE_NAME = /(?<=\$)(?:[a-z]\w*|_\w+)/gi;
+const BARE_NAME_PROBLEM =
+  'has a $ before the name of a variable; write ${NAME} for its value, or ${$}NAME for the text';
 
 /** A resolved `${...}` reference: the setting at `from` refers to the setting at `to`. */
 export interface Reference {
@@ -51,7 +55,7 @@ const FAILED: Expansion = { value: undefined, size: 0 };
 
 /**
  * Replaces references with the values of settings and variables: `${database.host}`, `${port:8080}`, `${HOST:-db}`.
- * `$${` is the escape for a literal `${`.
+ * `$${` is the escape for a literal `${`, and `${$}` for a literal `$`.
  */
 export class ReferenceResolver {
   /** The references between settings that were resolved. */
@@ -144,11 +148,14 @@ export class ReferenceResolver {
   }
 
   #expandFrom(origin: Origin, text: string, path: Path): Expansion {
-    const { problem, warning } = origin.definition ?? {};
+    const { problem, warning, isLiteral = false } = origin.definition ?? {};
     if (problem !== undefined) return this.#fail(path, problem);
     if (warning !== undefined) this.warnings.add(warning);
     this.#stack.push(origin);
-    const resolved = this.#expand(text, path);
+    // Some tools expand `$NAME` and others do not. Unless the variable exists, it is text, as in a password.
+    const bareNames = origin.layer?.isFile === true && !isLiteral ? (text.match(BARE_NAME) ?? []) : [];
+    const isAmbiguous = bareNames.some((name) => this.#originOf(name)?.layer?.variables?.[name] !== undefined);
+    const resolved = isAmbiguous ? this.#fail(path, BARE_NAME_PROBLEM) : this.#expand(text, path);
     this.#stack.pop();
     return resolved;
   }
@@ -192,6 +199,7 @@ export class ReferenceResolver {
 
   /** Returns the value of one reference, after applying its operator. */
   #evaluateReference(reference: string, from: Path): Expansion {
+    if (reference === '$') return { value: '$', size: 1 };
     const parsed = parseReference(
       reference,
       (name) => this.#settingOf(name) !== null || this.#originOf(name) !== undefined,
@@ -219,7 +227,8 @@ export class ReferenceResolver {
   }
 
   /** Looks up the setting or variable that a reference names; null if there is none. */
-  #find({ name, operator }: ParsedReference, from: Path): Expansion | null {
+  #find(reference: ParsedReference, from: Path): Expansion | null {
+    const { name, operator } = reference;
     const to = name.split('.');
     // In `port: ${PORT}`, PORT is the variable and not the setting itself.
     const setting = pathKey(to) === pathKey(from) ? null : this.#settingOf(name);
@@ -227,7 +236,7 @@ export class ReferenceResolver {
     // A variable takes precedence, unless a top-level setting has exactly this name and the current file does not
     // define the variable more than once.
     if (setting === null || isRedefined || !Object.hasOwn(this.#settings, name)) {
-      const variable = this.#resolveVariable(name, from);
+      const variable = this.#resolveVariable(name, from) ?? this.#resolveServiceLink(reference);
       if (variable !== null || setting === null) return variable;
       if (isVariableName(name)) {
         const remedy = `to refer to the setting, write \${${name.toLowerCase()}}`;
@@ -262,6 +271,13 @@ export class ReferenceResolver {
       if (!this.#stack.some((origin) => origin.definition === definition)) return { layer, definition };
     }
     return undefined;
+  }
+
+  /** Returns an address from Kubernetes, such as `REDIS_PORT=tcp://…`, unless the default shows that a port is meant. */
+  #resolveServiceLink({ name, operator, operand }: ParsedReference): Expansion | null {
+    if (/[-=:]$/.test(operator) && /^(?:\d*$|\$\{)/.test(operand)) return null;
+    const value = this.#layers.find(({ serviceLinks }) => serviceLinks?.has(name))?.serviceLinks?.get(name);
+    return value === undefined ? null : { value, size: 1 };
   }
 
   #resolveVariable(name: string, from: Path): Expansion | null {

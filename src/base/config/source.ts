@@ -28,8 +28,10 @@ export interface ConfigLayer {
   readonly variableOf?: (path: readonly string[]) => string | undefined;
   /** @internal Whether the source may hold the names of other programs, as variables without a prefix do. */
   readonly isShared?: boolean;
-  /** @internal Warnings about text that other tools read differently, each with its source location. */
-  readonly warnings?: readonly string[];
+  /** @internal The variables that Kubernetes has injected. Those like `REDIS_PORT=tcp://…` are not in `variables`. */
+  readonly serviceLinks?: ReadonlyMap<string, string | undefined>;
+  /** @internal Whether the source is a file, where `$NAME` may be meant as a reference. */
+  readonly isFile?: true;
   /** @internal Whether the source may be half-written for as long as it keeps changing, as a file may. */
   readonly mustSettle?: true;
   /** @internal Problems that count only if the schema reads the setting. */
@@ -43,6 +45,8 @@ export interface Definition {
   /** The value, in the reference syntax of settings. */
   readonly template: string;
   readonly line: number;
+  /** Whether the value is in single quotes. */
+  readonly isLiteral: boolean;
   /** Why the value is refused, and a warning about it. Both count only if a setting uses the value. */
   readonly problem?: string | undefined;
   readonly warning?: string | undefined;

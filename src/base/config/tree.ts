@@ -29,9 +29,9 @@ export function isGroup(value: unknown): value is ConfigValues {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && isPlain(value);
 }
 
-/** Normalizes a name, so that `maxSize`, `max_size`, `MAX_SIZE` and `max-size` are equal. */
+/** Normalizes a name, so that `maxSize`, `max_size`, `MAX_SIZE` and `max-size` are equal. A leading `_` is kept. */
 function normalizeName(name: string): string {
-  return name.replace(/[-_]/g, '').toLowerCase();
+  return name.replace(/(?!^_)[-_]/g, '').toLowerCase();
 }
 
 /** A map key for a path that ignores case, hyphens and underscores. */

@@ -248,15 +248,6 @@ it('a config lists a newly added unknown setting without incrementing its versio
   expect(config.status()).toMatchObject({ version: 1, ignored: ['prot (changing)'] });
 });
 
-it("a config logs a source's warning again only if the warning clears and then recurs", async () => {
-  let warnings = ['a'];
-  const logged: string[] = [];
-  const source = { name: 'file', read: () => ({ values: { port: 1 }, warnings }) };
-  const { config } = await open([source], { log: (_, message) => logged.push(message) });
-  for (warnings of [['a', 'b'], ['b'], ['a', 'b']]) await config.reload();
-  expect(logged).toEqual(['a', 'b', 'a']);
-});
-
 it('a queued reload succeeds even if the reload in flight fails', async () => {
   const source = new ChangingSource({ port: 1 });
   const { config } = await open([source]);

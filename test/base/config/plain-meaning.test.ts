@@ -36,6 +36,18 @@ describe('an empty string', () => {
     expect(await valueOf(pools, defaults({ a: [{ size: 1 }] }), set({ S_A__0__SIZE: '' }))).toEqual([{ size: 1 }]);
   });
 
+  it.each<[string, z.ZodType]>([
+    ['an enum', z.enum(['info', 'debug']).catch('info')],
+    ['a string', z.string().min(1).catch('info')],
+    ['an optional string', z.string().min(1).optional().catch(undefined)],
+  ])('leaves an earlier source in effect if it hits the fallback of %s', async (_, schema) => {
+    expect(await read(schema, defaults({ a: 'debug' }), set({ S_A: '' }))).toEqual(['debug', []]);
+  });
+
+  it('stays an empty list if the list has a fallback', async () => {
+    expect(await valueOf(z.array(z.string()).catch(['x']), defaults({ a: ['y'] }), set({ S_A: '' }))).toEqual([]);
+  });
+
   it.each([z.number(), z.coerce.number()])(
     'is rejected for a required number, with its variable (%#)',
     async (schema) => {
@@ -49,6 +61,34 @@ describe('an empty string', () => {
     ['a required group with its defaults', z.object({ port: z.number().default(1) }), { port: 1 }],
   ])('gives %s', async (_, schema, value) => {
     expect(await valueOf(schema, set({ S_A__PORT: '' }))).toEqual(value);
+  });
+});
+
+describe('a group of empty strings', () => {
+  const [host, port] = [z.string(), z.number()];
+  const empty = { S_A__HOST: '', S_A__PORT: '' };
+
+  it.each<[string, z.ZodType, Record<string, string>]>([
+    ['a required number is empty', z.object({ host, port }), empty],
+    ['a required number is missing', z.object({ host, port }), { S_A__HOST: '' }],
+    ['a list is empty', z.object({ host: z.array(host), port }), empty],
+    ['a number with a default is empty', z.object({ host, port: port.default(25) }), empty],
+    [
+      'an inner group is rejected',
+      z.object({ host, b: z.object({ host, port }) }),
+      { S_A__HOST: '', S_A__B__HOST: '' },
+    ],
+  ])('counts as not set if it is optional and %s', async (_, group, variables) => {
+    expect(await valueOf(group.optional(), set(variables))).toBeUndefined();
+  });
+
+  it('is rejected with the name of the missing setting if it is required', async () => {
+    await expect(valueOf(z.object({ host, port }), set(empty))).rejects.toThrow('a.port (S_A__PORT): is empty');
+  });
+
+  it('is rejected if one of its settings has a value', async () => {
+    const source = set({ ...empty, S_A__HOST: 'mail' });
+    await expect(valueOf(z.object({ host, port }).optional(), source)).rejects.toThrow('a.port (S_A__PORT): is empty');
   });
 });
 

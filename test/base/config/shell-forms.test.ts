@@ -122,7 +122,7 @@ describe('a .env file', () => {
 
   it.each([
     ['A=1\nB=${A}\nA=2\nC=${A}', { A: '2', B: '1', C: '2' }],
-    ['A=x\nA=${A}y\nB=$A\nA=${A}y', { A: 'xyy', B: 'xy' }],
+    ['A=x\nA=${A}y\nB=${A}\nA=${A}y', { A: 'xyy', B: 'xy' }],
     ['SET=${SET}1\nB=${SET}\nSET=${SET}2\nC=${B}', { B: 'v1', C: 'v1' }],
     ['B=${A}\nA=1\nA=2', { A: '2', B: '2' }],
     ['SET=${SET}:x\nA=${SET}:x', { A: 'v:x:x' }],
@@ -146,19 +146,6 @@ describe('a .env file', () => {
     expect(warnings).toEqual([expect.stringContaining('.env:3: ')]);
   });
 
-  it.each([
-    ['x/$SET/y', 'x/v/y'],
-    ['${NONE:-$SET}', 'v'],
-    ['pa$WORD', 'pa$WORD'],
-    ['pa$word', 'pa$word'],
-    ['pa$$SET', 'pa$$SET'],
-    ['pa\\$SET', 'pa\\$SET'],
-  ])('reads %s as %s, and warns without revealing the value', async (text, a) => {
-    const { value, warnings } = await read(dotenv(`A=${text}`), shell);
-    expect([value, warnings]).toEqual([{ a }, [expect.stringContaining('.env:1: ')]]);
-    expect(warnings[0]).not.toContain(text);
-  });
-
   it.each(['A=pa#ss', 'A=#fff'])('rejects %s, whose # would cut the value', async (text) => {
     await expect(read(dotenv(text))).rejects.toThrow('a # cuts the value of A in line 1');
     await expect(read(dotenv(text, 'X'), defaults({ b: '${A}' }))).rejects.toThrow('a # cuts the value of A');
@@ -176,11 +163,35 @@ describe('a .env file', () => {
   });
 });
 
-it('a YAML file keeps $$ and $NAME unexpanded, with a warning', async () => {
-  expect(await read(file(write('a.yaml', '# $SET\na: x$$y\nb: $SET\nc: $${x}')), shell)).toEqual({
-    value: { a: 'x$$y', b: '$SET', c: '${x}' },
-    warnings: [expect.stringContaining('a.yaml:2: '), expect.stringContaining('a.yaml:3: ')],
+describe.each<[string, (text: string) => ConfigSource]>([
+  ['.env', (text) => file(write('.env', `A=${text}`))],
+  ['YAML', (text) => file(write('a.yaml', `a: ${text} # $SET`))],
+  ['JSON', (text) => file(write('a.json', JSON.stringify({ a: text })))],
+])('a $ without braces in a %s file', (_, source) => {
+  it.each(['$SET', 'x/$SET/y', '${NONE:-$SET}', 'pa$$SET'])('is rejected in %s, whose variable is set', async (a) => {
+    await expect(read(source(a), shell)).rejects.toThrow('write ${NAME} for its value, or ${$}NAME for the text');
   });
+
+  it.each(['pa$WORD', 'pa$$w0rd', '$SETTING', '$2b$10$N9qo8uLOickgx2ZMRZoMye.IjZAgcfl7p92'])(
+    'is kept in %s, without a warning',
+    async (a) => {
+      expect(await read(source(a), shell)).toEqual({ value: { a }, warnings: [] });
+    },
+  );
+
+  it('can be written as ${$}', async () => {
+    expect((await read(source('echo ${$}SET'), shell)).value).toEqual({ a: 'echo $SET' });
+  });
+
+  it('is accepted in a setting that a later source overrides', async () => {
+    expect((await read(source('$SET'), defaults({ a: 1 }), shell)).value).toEqual({ a: 1 });
+  });
+});
+
+it('a password from a variable or a custom source may contain the name of a variable after a $', async () => {
+  const custom = { name: 'vault', read: () => ({ values: { b: 'pa$SET' } }) };
+  const { value } = await read(environment({ prefix: 'S_', variables: { S_A: 'pa$SET' } }), custom, shell);
+  expect(value).toEqual({ a: 'pa$SET', b: 'pa$SET' });
 });
 
 describe('secret leak detection', () => {

@@ -19,6 +19,11 @@ async function read(...sources: ConfigSource[]): Promise<{ value: z.infer<typeof
   return { value: config.value, warnings };
 }
 
+async function valueOf(schema: z.ZodType, ...sources: ConfigSource[]): Promise<unknown> {
+  await using config = await openConfig({ schema, sources });
+  return config.value;
+}
+
 describe('a name that the schema does not know', () => {
   it.each<[string, () => ConfigSource]>([
     ['references in a .env file', () => dotenv('PORT=80\nIMAGE=shop:${SHA}\nPS1=${PWD##*/}')],
@@ -43,9 +48,87 @@ describe('a schema that passes unknown names on', () => {
     expect(config.value).toEqual({ port: 1, url: 'h:1', image: '${SHA}' });
   });
 
-  it('does not hide a misspelled setting', async () => {
-    const sources = [environment({ prefix: 'S_', variables: { S_PROT: '1' } })];
-    await expect(openConfig({ schema: loose, sources })).rejects.toThrow('did you mean port?');
+  it('keeps a name that resembles a setting', async () => {
+    const sources = [defaults({ sort: 'asc' })];
+    expect(await valueOf(loose, ...sources)).toEqual({ port: 80, sort: 'asc' });
+    expect(
+      await valueOf(
+        loose.transform(({ port }) => port),
+        ...sources,
+      ),
+    ).toBe(80);
+  });
+
+  it('is named as the remedy for a real name that is rejected', async () => {
+    await expect(read(defaults({ sort: 'asc' }))).rejects.toThrow('z.looseObject');
+  });
+});
+
+describe('a real name beside a similar setting', () => {
+  it.each([
+    ['minConnections', 'maxConnections'],
+    ['enableIpv6', 'enableIpv4'],
+    ['address2', 'address'],
+    ['retentionBytes', 'retentionMs'],
+    ['$schema', 'schema'],
+    ['x-logging', 'logging'],
+    ['_host', 'host'],
+    ['#host', 'host'],
+  ])('%s is ignored beside %s', async (name, setting) => {
+    const schema = z.object({ [setting]: z.number().default(1) });
+    expect(await valueOf(schema, defaults({ [name]: 2 }))).toEqual({ [setting]: 1 });
+  });
+
+  it('is ignored if it adds a unit to a setting that is no number', async () => {
+    const schema = z.object({ cache: z.boolean().default(true) });
+    expect(await valueOf(schema, defaults({ cacheSeconds: 3 }))).toEqual({ cache: true });
+  });
+
+  it('is ignored if it names a property of a setting that is no group', async () => {
+    const schema = z.object({ password: z.string().min(8).optional(), ids: z.set(z.string()).min(1).optional() });
+    expect(await valueOf(schema, defaults({ passwordLength: 8, idsSize: 1 }))).toEqual({});
+  });
+
+  it('is ignored if only the output of the schema has a similar name', async () => {
+    const schema = z.object({ port: z.number() }).transform(({ port }) => ({ db: { url: `h:${port}` } }));
+    expect(await valueOf(schema, dotenv('PORT=1\nDB_URL=u'))).toEqual({ db: { url: 'h:1' } });
+  });
+
+  const branches = [
+    z.object({ type: z.literal('fs'), ports: z.number().optional() }),
+    z.object({ type: z.literal('s3'), port: z.number().optional() }),
+  ] as const;
+
+  it.each([z.union(branches), z.discriminatedUnion('type', branches)])(
+    'is ignored if it belongs to another branch of a union (%#)',
+    async (store) => {
+      const source = defaults({ store: { type: 'fs', port: 1 } });
+      expect(await valueOf(z.object({ store }), source)).toEqual({ store: { type: 'fs' } });
+    },
+  );
+});
+
+describe('a name in a .env file that differs from a setting only in its separators', () => {
+  const db = z.object({ host: z.string().default('localhost'), pool: z.object({ size: z.number() }).optional() });
+
+  it.each<[string, string, z.ZodType]>([
+    ['DB_HOST', 'db.host', z.object({ db: db.prefault({}) })],
+    ['DB_HOST', 'db.host', z.object({ db: db.optional() })],
+    ['db.host', 'db.host', z.object({ db: db.optional() })],
+    ['DB_POOL_SIZE', 'db.pool.size', z.object({ db: db.optional() })],
+    ['DB__HOST', 'dbHost', z.object({ dbHost: z.string().optional() })],
+  ])('is rejected as %s for %s (%#)', async (name, setting, schema) => {
+    await expect(valueOf(schema, dotenv(`${name}=1`))).rejects.toThrow(`did you mean ${setting}?`);
+  });
+
+  it('is rejected even if the environment has it too', async () => {
+    const shell = environment({ prefix: '', variables: { DATABASE_URL: 'u' } });
+    await expect(read(dotenv('DATABASE_URL=u'), shell)).rejects.toThrow('did you mean database.url?');
+  });
+
+  it('is accepted if a reference uses it', async () => {
+    const sources = [defaults({ database: { url: '${DATABASE_URL}' } }), dotenv('DATABASE_URL=u')];
+    expect(await read(...sources)).toMatchObject({ value: { database: { url: 'u' } }, warnings: [] });
   });
 });
 
@@ -54,10 +137,10 @@ describe('a name that resembles a setting', () => {
     ['port', () => [file(write('a.json', '{ "prot": 1 }'))]],
     ['port', () => [defaults({ port: 1 }), flags(['--prot', '2'])]],
     ['timeoutMs', () => [defaults({ timeout: 1 })]],
+    ['timeoutMs', () => [defaults({ timeout_seconds: 1 })]],
     ['database.url', () => [environment({ prefix: 'S_', variables: { S_DATABASE_URL: 'u' } })]],
   ])('is rejected if it would have changed %s (%#)', async (setting, sources) => {
-    const withDatabase = [defaults({ database: {} }), ...sources()];
-    await expect(read(...withDatabase)).rejects.toThrow(`is not a setting; did you mean ${setting}?`);
+    await expect(read(...sources())).rejects.toThrow(`is not a setting; did you mean ${setting}?`);
   });
 
   it.each<[string, () => ConfigSource[]]>([
@@ -74,6 +157,16 @@ describe('a name that resembles a setting', () => {
   });
 });
 
+it('a config logs a warning again only if the warning clears and then recurs', async () => {
+  const variables: Record<string, string | undefined> = { PROT: '1' };
+  const logged: string[] = [];
+  const sources = [environment({ prefix: '', variables })];
+  await using config = await openConfig({ schema, sources, log: (_, message) => logged.push(message.slice(0, 4)) });
+  variables['HOST'] = 'a';
+  for (variables['PROT'] of ['1', undefined, '1']) await config.reload();
+  expect(logged).toEqual(['prot', 'host', 'prot']);
+});
+
 describe('a variable of a .env file that a later environment does not read', () => {
   it.each(['PORT=1', 'BASE=1\nPORT=${BASE}'])('is rejected if the environment has another value: %j', async (text) => {
     await expect(read(dotenv(text), environment({ variables: { PORT: '2' } }))).rejects.toThrow(
@@ -88,6 +181,11 @@ describe('a variable of a .env file that a later environment does not read', () 
     ['PORT=${PORT:-5}', '1'],
   ])('is accepted as %j if the environment has %j', async (text, PORT) => {
     expect((await read(dotenv(text), environment({ variables: { PORT } }))).value.port).toBe(1);
+  });
+
+  it('is accepted if the operating system sets the variable', async () => {
+    const sources = [dotenv('USER=app'), environment({ prefix: 'SHOP_', variables: { USER: 'root' } })];
+    expect(await valueOf(z.object({ user: z.string() }), ...sources)).toEqual({ user: 'app' });
   });
 });
 

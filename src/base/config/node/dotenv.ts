@@ -43,39 +43,26 @@ export function parseDotenv(text: string): DotenvVariable[] {
   return variables;
 }
 
-/**
- * Converts a variable's value to a template in which references are written as `${NAME}`. Single-quoted values are
- * literal, so their `${` is escaped. In other values, `$NAME` may be part of a password. It therefore becomes
- * `${NAME-$NAME}`, which keeps the original text unless that variable is set.
- */
+/** Converts a variable's value to the reference syntax of settings. A single-quoted value has its `${` escaped. */
 export function templateOf({ text, isLiteral }: DotenvVariable): string {
-  if (isLiteral) return text.replaceAll('${', () => '$${');
-  return text.replace(/(?<![$\\])\$([A-Z][A-Z\d_]*)\b/g, (bare, name: string) => `\${${name}-${bare}}`);
+  return isLiteral ? text.replaceAll('${', () => '$${') : text;
 }
 
 /** Converts a variable of the file at `path` to its definition, with its problem and warning, if any. */
 export function definitionOf(variable: DotenvVariable, path: string): Definition {
-  const { name, line, endsAtHash } = variable;
-  const warning = ambiguityWarning(variable);
+  const { name, text, line, isLiteral, endsAtHash } = variable;
   return {
     template: templateOf(variable),
     line,
+    isLiteral,
     problem: endsAtHash
       ? `a # cuts the value of ${name} in line ${line}; put the value in quotes to keep it, or a space before a comment`
       : undefined,
-    warning: warning && `${path}:${line}: ${warning}`,
+    warning:
+      isLiteral && /\$\$\{|\$\{.+\}/.test(text)
+        ? `${path}:${line}: single quotes keep \${ as it is; use double quotes, with \${NAME} for a reference or $\${ for the text \${`
+        : undefined,
   };
-}
-
-/** A warning for a value that Compose, dotenv and Node.js read differently. */
-function ambiguityWarning({ text, isLiteral }: DotenvVariable): string | undefined {
-  if (isLiteral)
-    return /\$\$\{|\$\{.+\}/.test(text)
-      ? 'single quotes keep ${ as it is; use double quotes, with ${NAME} for a reference or $${ for the text ${'
-      : undefined;
-  return /\$[a-z]|\$\$(?!\{)|\\\$/i.test(text)
-    ? 'a $ without { is ambiguous; write ${NAME} for a variable, or put the value in single quotes'
-    : undefined;
 }
 
 /** Parses the value at the start of `text`. Also returns the number of characters consumed. */

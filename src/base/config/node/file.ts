@@ -99,7 +99,7 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
           const line = lineOf(at);
           return line === undefined ? undefined : `${name}:${line}`;
         };
-        return { ...layer, placeOf, mustSettle: true } as ConfigLayer;
+        return { ...layer, placeOf, isFile: true, mustSettle: true } as ConfigLayer;
       } catch (error) {
         const isMissing = (error as { readonly code?: unknown }).code === 'ENOENT';
         if (isMissing && isOptional) return { values: {}, mustSettle: true };
@@ -138,23 +138,13 @@ type ParsedLayer = ParsedFile & Omit<ConfigLayer, 'values'>;
 
 const PARSERS = { json: parseJson, yaml: parseYaml, toml: parseToml };
 
-/** Matches `$$` or `$NAME` outside a comment. Docker Compose would expand these, but this library does not. */
-const BARE_DOLLAR = /^(?!\s*\/\/)[^#]*\$(?:\$(?![${])|[A-Z][A-Z\d_]+\b)/;
-const BARE_DOLLAR_WARNING =
-  'a $ without { is not replaced; write ${NAME} for a variable, and pass passwords in variables';
-
 async function parseText(
   path: string,
   text: string,
   format: ConfigFormat,
   options: VariablesOptions,
 ): Promise<ParsedLayer> {
-  if (format !== 'env') {
-    const warnings = text
-      .split('\n')
-      .flatMap((line, i) => (BARE_DOLLAR.test(line) ? `${path}:${i + 1}: ${BARE_DOLLAR_WARNING}` : []));
-    return { ...(await PARSERS[format](text)), warnings };
-  }
+  if (format !== 'env') return PARSERS[format](text);
   const parsed = parseDotenv(text);
   const definitions = groupByName(parsed.map((variable) => [variable.name, definitionOf(variable, path)]));
   const settings = variablesToSettings(

@@ -84,7 +84,8 @@ function pathOf(variable: string, prefix: string | undefined, names: Readonly<Re
   if (Object.hasOwn(names, variable)) return splitName(names[variable]!, '.', variable);
   // Match the prefix case-insensitively: names may be lower case on Windows, or when typed by hand.
   if (prefix === undefined || !variable.toLowerCase().startsWith(prefix.toLowerCase())) return null;
-  const path = splitName(variable.slice(prefix.length), '__', 'a variable').map(camelCase);
+  const name = prefix === '' ? variable : variable.slice(prefix.length).replace(/^_+/, '');
+  const path = splitName(name, '__', 'a variable').map(camelCase);
   return path.includes('') ? null : path;
 }
 
@@ -100,7 +101,8 @@ export interface EnvironmentOptions extends VariablesOptions {
 
 /**
  * Reads settings from environment variables. Any source can then refer to a variable, as in `${HOME}`. The service
- * variables that Kubernetes sets are not read as settings, unless `names` lists them.
+ * variables that Kubernetes sets are not read as settings, unless `names` lists them. References can use them,
+ * but `${REDIS_PORT:-6379}` takes its default instead of Kubernetes' `tcp://…` address.
  *
  * The keys of a record keep their spelling, and variables are matched against them: `SHOP_TENANTS__BIG_CORP__MAX_SIZE`
  * changes the tenant `big-corp`.
@@ -113,14 +115,16 @@ export function environment(options: EnvironmentOptions = {}): ConfigSource {
   return {
     name: 'environment',
     read() {
-      const variables = { ...(options.variables ?? process.env) };
-      const { prefix, names = {} } = checked;
-      const links = prefix === undefined ? new Set() : serviceLinks(variables, prefix);
-      const userVariables = Object.entries(variables).filter(
-        ([name]) => !links.has(name) || Object.hasOwn(names, name),
+      const all = { ...(options.variables ?? process.env) };
+      const links = findServiceLinks(all).difference(new Set(Object.keys(checked.names ?? {})));
+      const entries = Object.entries(all);
+      const settings = variablesToSettings(Object.fromEntries(entries.filter(([name]) => !links.has(name))), checked);
+      // `REDIS_PORT=tcp://10.0.0.1:6379` must not hide the port number that another source has under this name.
+      const variables = Object.fromEntries(
+        entries.filter(([name, text]) => !(links.has(name) && name.endsWith('_PORT') && text?.includes('://'))),
       );
-      const settings = variablesToSettings(Object.fromEntries(userVariables), checked);
-      return { ...settings, placeOf: settings.variableOf, variables };
+      const serviceLinks = new Map(entries.filter(([name]) => links.has(name)));
+      return { ...settings, placeOf: settings.variableOf, variables, serviceLinks };
     },
   };
 }
@@ -132,11 +136,10 @@ const SERVICE_LINK_ADDRESS = /^(.+)_PORT_(\d+)_(?:TCP|UDP|SCTP)_ADDR$/;
  * `SHOP_`, and so collide with that program's settings: `SHOP_PORT=tcp://10.0.0.1:80`. Variables that the user has
  * overridden are not included.
  */
-function serviceLinks(variables: Readonly<Record<string, string | undefined>>, prefix: string): ReadonlySet<string> {
+function findServiceLinks(variables: Readonly<Record<string, string | undefined>>): ReadonlySet<string> {
   const links = new Set<string>();
-  const prefixed = Object.entries(variables).filter(([name]) => name.startsWith(prefix));
   const ports = new Set<string>();
-  for (const [name, host] of prefixed) {
+  for (const [name, host] of Object.entries(variables)) {
     const [, service, port] = SERVICE_LINK_ADDRESS.exec(name) ?? [];
     if (service === undefined) continue;
     const link = name.slice(0, -'_ADDR'.length);
@@ -145,7 +148,7 @@ function serviceLinks(variables: Readonly<Record<string, string | undefined>>, p
     if (variables[`${service}_SERVICE_HOST`] === host) links.add(`${service}_SERVICE_HOST`);
     ports.add(`${service}=${port}`);
   }
-  for (const [name, text] of prefixed)
+  for (const [name, text] of Object.entries(variables))
     for (const { index } of name.matchAll(/_SERVICE_PORT/g))
       if (ports.has(`${name.slice(0, index)}=${text}`)) links.add(name);
   return links;

@@ -30,6 +30,13 @@ describe('the environment source', () => {
     });
   });
 
+  it.each([
+    ['SHOP', 'SHOP_PORT'],
+    ['SHOP_', 'SHOP__PORT'],
+  ])('skips the underscores between the prefix %s and the name in %s', async (prefix, name) => {
+    expect(await read(environment({ prefix, variables: { [name]: '80' } }))).toEqual({ port: 80 });
+  });
+
   it('maps unprefixed variables to settings through `names`', async () => {
     const variables = { DATABASE_URL: 'u', PORT: '80', HOSTS: 'x' };
     expect(await read(environment({ names: { DATABASE_URL: 'database.url', PORT: 'port' }, variables }))).toEqual({
@@ -61,6 +68,32 @@ describe('the environment source', () => {
 
     it('ignores the service variables that Kubernetes injects', async () => {
       expect(await readStrictly({ variables })).toEqual({ verbose: true });
+    });
+
+    it.each(['SHOP_', ''])('leaves a .env file with the prefix %j in effect', async (prefix) => {
+      const schema = z.object({ [prefix === '' ? 'shopPort' : 'port']: z.number() });
+      const sources = [file(write('.env', 'SHOP_PORT=1'), { prefix }), environment({ prefix, variables })];
+      await using config = await openConfig({ schema, sources });
+      expect(Object.values(config.value)).toEqual([1]);
+    });
+
+    it.each([
+      ['${SHOP_PORT:-1}', '1'],
+      ['${SHOP_PORT:1}', '1'],
+      ['${SHOP_PORT:-${NONE:-1}}', '1'],
+      ['${SHOP_PORT}', 'tcp://10.0.0.1:80'],
+      ['${SHOP_PORT:-tcp://localhost:1}', 'tcp://10.0.0.1:80'],
+      ['${SHOP_SERVICE_HOST:-localhost}:${SHOP_SERVICE_PORT:-1}', '10.0.0.1:80'],
+      ['${SHOP_PORT_80_TCP_PORT:-1}', '80'],
+    ])('expands %s to %s', async (url, wanted) => {
+      const value = await read(defaults({ database: { url } }), environment({ variables }));
+      expect(value).toEqual({ database: { url: wanted } });
+    });
+
+    it("gives a reference the port from a .env file, and the service's host", async () => {
+      const env = file(write('.env', 'SHOP_PORT=1\nSHOP_SERVICE_HOST=localhost'), { prefix: 'NONE_' });
+      const url = defaults({ database: { url: '${SHOP_SERVICE_HOST}:${SHOP_PORT}' } });
+      expect(await read(url, env, environment({ variables }))).toEqual({ database: { url: '10.0.0.1:1' } });
     });
 
     it('still reads variables that the user has overridden or listed in `names`', async () => {
@@ -172,14 +205,4 @@ it('an unclosed reference in another source is rejected when a variable refers t
   const variables = { SHOP_DATABASE__URL: '${database.pool_name}' };
   const base = defaults({ database: { url: '', pool_name: 'a${b' } });
   await expect(read(base, environment({ prefix: 'SHOP_', variables }))).rejects.toHaveProperty('problems');
-});
-
-it('the search for a misspelled variable ends if the schema returns a circular value', async () => {
-  const value: Record<string, unknown> = { port: 1 };
-  value['self'] = value;
-  const opening = openConfig({
-    schema: z.object({ port: z.number().optional() }).transform(() => value),
-    sources: [environment({ prefix: 'SHOP_', variables: { SHOP_PROT: '2' } })],
-  });
-  await expect(opening).rejects.toThrow('did you mean port?');
 });
