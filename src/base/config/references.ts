@@ -19,6 +19,8 @@ const AMBIGUOUS_NUMBER = /^(?!0$)\d+(?:[.:]\d+)?$/;
 const SIGN_HINT = 'write ${name:5} for a default of five, or ${name:--5} for minus five';
 /** Matches a name after a `$`, as a shell reads it. It leaves out `$_`, since shells always set that variable. */
 const BARE_NAME = /(?<=\$)(?:[a-z]\w*|_\w+)/gi;
+/** Matches a name such as `DB_PASSWORD`, which is plainly a variable even if it is not set. */
+const SNAKE_CASE_NAME = /^[A-Z][A-Z\d]*_[A-Z\d_]+$/;
 const BARE_NAME_PROBLEM =
   'has a $ before the name of a variable; write ${NAME} for its value, or ${$}NAME for the text';
 
@@ -154,7 +156,11 @@ export class ReferenceResolver {
     this.#stack.push(origin);
     // Some tools expand `$NAME` and others do not. Unless the variable exists, it is text, as in a password.
     const bareNames = origin.layer?.isFile === true && !isLiteral ? (text.match(BARE_NAME) ?? []) : [];
-    const isAmbiguous = bareNames.some((name) => this.#originOf(name)?.layer?.variables?.[name] !== undefined);
+    const isAmbiguous = bareNames.some(
+      (name) =>
+        this.#originOf(name)?.layer?.variables?.[name] !== undefined ||
+        (text === `$${name}` && SNAKE_CASE_NAME.test(name)),
+    );
     const resolved = isAmbiguous ? this.#fail(path, BARE_NAME_PROBLEM) : this.#expand(text, path);
     this.#stack.pop();
     return resolved;

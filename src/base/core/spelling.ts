@@ -65,8 +65,8 @@ export function findIntendedOption(
 
 /** Whether a word has one typo. A short word with one other letter is usually another word, such as `mode` and `node`. */
 function isTypoOf(word: string, intended: string): boolean {
-  const isOtherWord =
-    word.length <= 4 && word.length === intended.length && [...word].some((c) => !intended.includes(c));
+  const lettersOf = (text: string): string => text.split('').sort().join('');
+  const isOtherWord = word.length <= 4 && word.length === intended.length && lettersOf(word) !== lettersOf(intended);
   return intended.length >= 3 && !isOtherWord && isWithinEditDistance(word, intended, 1);
 }
 

@@ -172,7 +172,11 @@ describe.each<[string, (text: string) => ConfigSource]>([
     await expect(read(source(a), shell)).rejects.toThrow('write ${NAME} for its value, or ${$}NAME for the text');
   });
 
-  it.each(['pa$WORD', 'pa$$w0rd', '$SETTING', '$2b$10$N9qo8uLOickgx2ZMRZoMye.IjZAgcfl7p92'])(
+  it('is rejected if the whole value is a name such as $DB_PASSWORD, even if that is not set', async () => {
+    await expect(read(source('$DB_PASSWORD'), shell)).rejects.toThrow('write ${NAME} for its value');
+  });
+
+  it.each(['echo $NOT_SET', 'pa$WORD', 'pa$$w0rd', '$SETTING', '$2b$10$N9qo8uLOickgx2ZMRZoMye.IjZAgcfl7p92'])(
     'is kept in %s, without a warning',
     async (a) => {
       expect(await read(source(a), shell)).toEqual({ value: { a }, warnings: [] });

@@ -76,6 +76,7 @@ describe('checkOptionKeys', () => {
     { userId: 'a' },
     { tag: 'a' },
     { lot: 'a' },
+    { loo: 'a' },
     { concurrency: 1, concurrent: true },
     { height: undefined, logger: console },
     { ssl: false },
