@@ -176,7 +176,7 @@ export class HashRing extends Ring {
     const count = this.weightsByNode.size + (this.weightsByNode.has(node) ? 0 : 1);
     const total = this.usedCapacityWith(node, weight);
     if (total > Math.max(MAX_WEIGHTED_POINTS, count * pointsPerNode)) {
-      const allowed = `lower: the weights give over ${MAX_WEIGHTED_POINTS} virtual nodes; divide them by the mean of those above 0`;
+      const allowed = `lower: the weights give over ${MAX_WEIGHTED_POINTS} virtual nodes; divide them by the mean of those above 0, or use RendezvousHash`;
       const error = new InvalidOptionError(`weight of ${node}`, weight, allowed);
       throw rounded > MAX_WEIGHTED_POINTS ? error : Object.assign(error, { isFull: true });
     }

@@ -7,7 +7,7 @@ import { MalformedError } from '../../base/core/errors.ts';
 import { checkBoolean } from '../../base/core/options.ts';
 import type { Balancer, NodeState } from './balancer.ts';
 import { checkBalancer, checkNode } from './checks.ts';
-import { DOWN, MAINTENANCE, setReasons, type Reasons } from './reasons.ts';
+import { AGENT_DOWN, AGENT_STOPPED, type Reasons } from './reasons.ts';
 
 /** A parsed agent report. Fields that the agent did not mention are absent. */
 export interface AgentReport {
@@ -111,13 +111,16 @@ const MAX_REMOVED = 10_000;
  * configured weight. After `drain`, a server keeps its sessions and gets no new ones. After `maint` or `down`, it gets
  * no requests until `ready` or `up`. The panic mode of `PriorityLevels` overrides `down`, but not `maint` or `setAvailable`.
  *
- * Add servers to this object, not to the balancer, or the agents' settings are overwritten: use
- * `followEndpoints(agents, source)`, `replaceNodes` or `setAvailable`. Poll the agents yourself every few seconds.
+ * Poll the agents yourself every few seconds. Give the servers to this object, with `followEndpoints(agents, source)` or
+ * `replaceNodes`. A weight that is set on the balancer instead, as an HTTP pool does, becomes the configured weight, and
+ * the server's next report applies to it.
  */
 export class AgentWeights {
   readonly #balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>;
   readonly #servers = new Map<string, ServerWithAgent>();
   readonly #removedSettings = new Map<string, AgentSettings>();
+  /** The number of servers at which `#adopt` next drops those that have left the balancer. */
+  #sweepAtSize = 0;
 
   /** @throws InvalidOptionError */
   constructor(balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>) {
@@ -151,7 +154,7 @@ export class AgentWeights {
     this.#balancer.add(node, server.appliedWeight);
     this.#servers.set(node, server);
     this.#removedSettings.delete(node);
-    if (reasonsOf(server)) setReasons(this.#balancer, node, reasonsOf(server));
+    if (reasonsOf(server)) this.#applyReasons(node, server);
   }
 
   /** Removes a server, from the balancer too. */
@@ -180,7 +183,7 @@ export class AgentWeights {
    * @throws MalformedError
    */
   report(node: string, text: string): void {
-    const server = this.#servers.get(node);
+    const server = this.#servers.get(node) ?? this.#adopt(node);
     if (server === undefined) return;
     const {
       weight: weightFactor,
@@ -206,8 +209,26 @@ export class AgentWeights {
     this.#servers.set(node, server);
     // Do not re-add a server that the user removed directly from the balancer.
     if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return;
-    if (reasonsOf(server) || reasonsOf(before)) setReasons(this.#balancer, node, reasonsOf(server));
+    if (reasonsOf(server) || reasonsOf(before)) this.#applyReasons(node, server);
     this.#balancer.add(node, server.appliedWeight);
+  }
+
+  #applyReasons(node: string, server: ServerWithAgent): void {
+    const reasons = reasonsOf(server);
+    // Even an available server needs one of the agent's reasons, by which the balancer knows whose reasons to clear.
+    this.#balancer.setAvailable(node, reasons === 0, reasons || AGENT_STOPPED);
+  }
+
+  /** Takes on a server that was added directly to the balancer. Such servers leave unnoticed, so it looks for those too. */
+  #adopt(node: string): ServerWithAgent | undefined {
+    const state = this.#balancer.stateOf?.(node);
+    if (state === undefined) return undefined;
+    if (this.#servers.size >= this.#sweepAtSize) {
+      for (const known of this.nodes) if (!this.#balancer.stateOf!(known)) this.remove(known);
+      this.#sweepAtSize = 2 * this.#servers.size;
+    }
+    this.add(node, state.weight);
+    return this.#servers.get(node);
   }
 }
 
@@ -218,6 +239,6 @@ function withEffectiveWeight(server: Omit<ServerWithAgent, 'appliedWeight'>): Se
 }
 
 function reasonsOf({ available, admitted, keepsSessions, up }: ServerWithAgent): Reasons {
-  if (!available || !(admitted || keepsSessions)) return MAINTENANCE;
-  return up ? 0 : DOWN;
+  if (!available || !(admitted || keepsSessions)) return AGENT_STOPPED;
+  return up ? 0 : AGENT_DOWN;
 }

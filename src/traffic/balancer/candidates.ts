@@ -6,6 +6,9 @@
 import type { PickView } from './balancer.ts';
 import type { Member } from './members.ts';
 
+/** A substitute for a slow or overloaded server must have more than this fraction of that server's weight. */
+export const MIN_RELATIVE_WEIGHT = 1 / 3;
+
 /** Whether a request with these restrictions may use the server. */
 export function canPick(member: Member, view: PickView | undefined): boolean {
   return member.reasons === 0 && !view?.excluded.has(member.node);

@@ -24,7 +24,8 @@ export interface ConsistentHashingOptions<Context> {
    * Creates the hashing algorithm that maps keys to servers.
    *
    * @defaultValue `(nodes) => new HashRing(nodes)`: its lookups are O(1), it takes weights near 1, and a change to one
-   * server moves only keys to or from that server
+   * server moves only keys to or from that server. For large weights, such as those of SRV records, use
+   * `(nodes) => new RendezvousHash(nodes)`
    */
   readonly hash?: (nodes: readonly WeightedNode[]) => ConsistentHash;
   /**
@@ -77,8 +78,8 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   readonly #hash: ConsistentHash;
   readonly #maxInFlight: number;
   readonly #epsilon: number | undefined;
-  /** Whether keys may leave a busy server. Only then are requests counted. */
-  readonly #overflows: boolean;
+  /** Whether keys may leave a busy server. Only then are requests counted. @internal */
+  readonly overflows: boolean;
   /** The result of `#boundOf` for the pick in progress. */
   #bound = Infinity;
   readonly #fallback: Balancer<Context>;
@@ -97,7 +98,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     this.#maxInFlight = maxInFlight === undefined ? Infinity : checkNumber('maxInFlight', maxInFlight, { min: 1 });
     this.#epsilon =
       epsilon === undefined ? epsilon : checkNumber('epsilon', epsilon, { min: 0, max: 1000, integer: false });
-    this.#overflows = maxInFlight !== undefined || epsilon !== undefined;
+    this.overflows = maxInFlight !== undefined || epsilon !== undefined;
     this.#fallback = checkEmpty('fallback', fallback, 'an empty balancer; servers are added to it for you');
     const list = checkNodes(nodes);
     this.#drainingWeight = medianWeight(list.map(([, weight]) => weight));
@@ -230,7 +231,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   #acceptingMember(node = '', view: PickView | undefined): UncountedMember | undefined {
     const member = this.memberOf(node);
     if (!member?.weight) return undefined;
-    if (member.reasons === FULL && !this.#overflows && !view?.excluded.size) throw serverFullError('key', node);
+    if (member.reasons === FULL && !this.overflows && !view?.excluded.size) throw serverFullError('key', node);
     return this.#isUsable(member, view) && member.inFlight < this.#bound * member.weight ? member : undefined;
   }
 
@@ -259,7 +260,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
    * do.
    */
   #trackLease(member: UncountedMember, lease = member.lease()): Lease {
-    if (!this.#overflows) return lease;
+    if (!this.overflows) return lease;
     if (++member.inFlight === this.#maxInFlight) this.#syncFallback(member);
     return observeLease(lease, () => {
       member.ended();

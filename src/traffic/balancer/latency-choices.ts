@@ -6,6 +6,7 @@ import { checkNumber, checkOptions } from '../../base/core/options.ts';
 import { systemNow, systemRandom } from '../../base/core/system.ts';
 import { readTime } from '../detector/times.ts';
 import { readResult, type Lease, type RequestResult } from './balancer.ts';
+import { MIN_RELATIVE_WEIGHT } from './candidates.ts';
 import { checkFunction } from './checks.ts';
 import { CountedMember } from './members.ts';
 import { TwoChoices } from './power-of-two-choices.ts';
@@ -149,6 +150,8 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
   /** Between unequal weights, costs count only if one server is far slower, or noise would decide the shares. @internal */
   protected override farBetter(second: M, first: M): boolean {
     if (!isFarSlower(first, second) && !isFarSlower(second, first)) return super.farBetter(second, first);
+    // A canary must not win requests by its speed, since it may be answering wrongly.
+    if (second.weight <= MIN_RELATIVE_WEIGHT * first.weight && !super.farBetter(second, first)) return false;
     const minWeight = Math.min(first.weight, second.weight);
     const costOf = ({ cost, inFlight, weight }: M): number => cost * ((inFlight * minWeight) / weight + 1);
     return costOf(second) < costOf(first);

@@ -30,7 +30,8 @@ class QuantileMember extends LatencyMember implements QuantileEstimate {
  * Sandler 2013).
  *
  * Servers are drawn by weight. A server loses requests to one of another weight only if it is much busier, or more
- * than three times as slow.
+ * than three times as slow. Speed wins no requests from a server with three times the weight or more, so a fast canary
+ * keeps its share.
  *
  * A new server is tried with a single request. O(1), or O(log servers) while weights differ; reads the clock at the
  * start and end of each request.

@@ -20,8 +20,8 @@ export const DRAINED = 16;
 /** Accompanies `DOWN` if the server belongs to a scale-up and is still booting. It does not lower a group's health. */
 export const STARTING = 32;
 /**
- * An agent, a custom layer or the user of an enclosing layer has stopped the server. Its load moves to other groups, but it causes no
- * panic and is not used in one.
+ * A custom layer, or the user or agent of an enclosing layer, has stopped the server. Its load moves to other groups,
+ * but it causes no panic and is not used in one.
  */
 export const MAINTENANCE = 64;
 /**
@@ -29,6 +29,12 @@ export const MAINTENANCE = 64;
  * balancers see it as `MAINTENANCE`.
  */
 export const STOPPED = 128;
+/** The `AgentWeights` of this very balancer reports the server as down. Inner balancers see it as `DOWN`. */
+export const AGENT_DOWN = 256;
+/** The `AgentWeights` of this very balancer has stopped the server. Inner balancers see it as `MAINTENANCE`. */
+export const AGENT_STOPPED = 512;
+/** The ways in which an operator stops a server. */
+export const OUT_OF_SERVICE = MAINTENANCE | STOPPED | AGENT_STOPPED;
 
 /** A server's weight and reasons. */
 export interface ServerState {
@@ -42,16 +48,16 @@ export function isUp(reasons: Reasons): boolean {
 }
 
 /**
- * A server's reasons after a call of `setAvailable`. The user passes no `reasons`, and changes only `STOPPED`. An
- * enclosing layer replaces all others.
+ * A server's reasons after a call of `setAvailable`. Each caller replaces only its own: the user, who passes none,
+ * `STOPPED`; an agent those above it; and an enclosing layer those below it.
  */
-export function nextReasons(before: Reasons, available: boolean, reasons?: Reasons): Reasons {
-  if (reasons === undefined) return available ? before & ~STOPPED : before | STOPPED;
-  if (available) return before & STOPPED;
-  return (before & STOPPED) | (reasons & ~STOPPED) | (reasons & STOPPED ? MAINTENANCE : 0);
+export function nextReasons(before: Reasons, available: boolean, reasons: Reasons = STOPPED): Reasons {
+  const replaced = reasons < STOPPED ? STOPPED - 1 : reasons > STOPPED ? AGENT_DOWN | AGENT_STOPPED : STOPPED;
+  return (before & ~replaced) | (available ? 0 : reasons);
 }
 
-/** Gives a balancer all reasons why a server cannot be picked. */
+/** Gives a balancer all reasons of an enclosing layer why a server cannot be picked. */
 export function setReasons(balancer: Pick<Balancer, 'setAvailable'>, node: string, reasons: Reasons): void {
-  balancer.setAvailable(node, reasons === 0, reasons);
+  const translated = (reasons & OUT_OF_SERVICE ? MAINTENANCE : 0) | (reasons & AGENT_DOWN ? DOWN : 0);
+  balancer.setAvailable(node, reasons === 0, (reasons & (STOPPED - 1)) | translated);
 }

@@ -53,9 +53,9 @@ interface ServerReport {
  * weight is requests per second divided by utilization, and failures add to utilization. Servers without reports get
  * the mean weight of the others.
  *
- * Add servers to this object, not to the balancer, or the weights are overwritten: use
- * `followEndpoints(weights, source)` or `replaceNodes`. A weight in your list multiplies the reported one, so a
- * canary stays small, and 0 drains a server. Do not combine it with strategies that measure load themselves.
+ * Give the servers to this object, with `followEndpoints(weights, source)` or `replaceNodes`. A weight in your list
+ * multiplies the reported one, so a canary stays small, and 0 drains a server. A weight that is set on the balancer
+ * instead does the same from the next `update`. Do not combine it with strategies that measure load themselves.
  *
  * Call `update` about once a second: O(servers).
  */

@@ -133,7 +133,8 @@ export interface ServersOptions extends LogOptions {
    *
    * @defaultValue `{}`: a server is ejected after 5 failures in a row, for 30 s the first time. So is
    * one whose success rate is far below the others'. Ejections stop once half of the servers are ejected, since a wider
-   * failure usually has another cause. If servers differ in `priority`, all but one may be ejected, so that a standby can take over
+   * failure usually has another cause. If servers differ in `priority`, or the `balancer` has `Backups` or
+   * `PriorityLevels`, all but one may be ejected, so that a standby can take over
    */
   readonly ejection?: OutlierEjectionOptions | false;
   /**

@@ -18,6 +18,7 @@ import { noServersReason, type ApplyList } from '../members/follow-source.ts';
 import type { HttpRequest } from '../balancer/keys/http-request.ts';
 import { resolveBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.ts';
 import { ByPriority } from '../balancer/layers/by-priority.ts';
+import { effectiveState } from '../balancer/layers/effective-state.ts';
 import { HealthGate } from '../balancer/layers/health-gate.ts';
 import { walkLayers } from '../balancer/layers/layer.ts';
 import { OutlierEjection } from '../balancer/layers/outlier-ejection.ts';
@@ -25,6 +26,7 @@ import { queues, type ServerQueue } from '../balancer/layers/server-queue.ts';
 import { SessionTable } from '../balancer/layers/sessions/session-table.ts';
 import { isMemberSource } from '../members/member-source.ts';
 import { SourceFollower } from '../members/source-follower.ts';
+import { OUT_OF_SERVICE } from '../balancer/reasons.ts';
 import { replaceNodes } from '../balancer/replace-nodes.ts';
 import type { Endpoint } from '../members/endpoint.ts';
 import {
@@ -33,7 +35,6 @@ import {
   type HealthChecksOptions,
   type IsHealthyOptions,
 } from '../health/health-checks.ts';
-import { DEFAULT_MAX_EJECTED } from '../health/outlier-detector.ts';
 import type { RetryBudget } from '../resilience/retry-budget.ts';
 import { isRepeatable, type RetryableRequest } from './attempts.ts';
 import { underlyingCause, NoServerError } from './errors.ts';
@@ -114,7 +115,6 @@ export class ServerPool<Context = HttpRequest> {
   readonly #parseName: ParseName;
   readonly #random: () => number;
   readonly #ejection: OutlierEjection<Context> | undefined;
-  readonly #hasDefaultMaxEjected: boolean;
   readonly #checks: HealthChecks | undefined;
   readonly #gate: HealthGate<Context> | undefined;
   readonly #servers: ServerSet;
@@ -154,7 +154,6 @@ export class ServerPool<Context = HttpRequest> {
     const budget = options.budget ?? options.retryBudget;
     this.budget = resolveBudget(this, clock, budget);
     this.defaults = defaultLimits({ maxAttempts: options.maxAttempts, budget });
-    this.#hasDefaultMaxEjected = ejection !== false && ejection?.maxEjected === undefined;
     this.#warnOnce = createWarnOnce(options);
     this.#name = name;
     this.#parseName = parseName;
@@ -228,10 +227,6 @@ export class ServerPool<Context = HttpRequest> {
     if (this.#userGates.length > 0)
       for (const { node, name } of list) this.#names.set(node, [...(this.#names.get(node) ?? []), name]);
     if (this.#byPriority) this.#byPriority.priorities = new Map(list.map(({ node, priority }) => [node, priority]));
-    // A lower-priority (standby) server gets requests only when no preferred server is usable. So with standbys,
-    // outlier detection must be allowed to eject every server.
-    const hasStandby = list.some(({ priority }) => priority !== list[0]!.priority);
-    if (this.#hasDefaultMaxEjected) this.#ejection!.outlierDetector.maxEjected = hasStandby ? 1 : DEFAULT_MAX_EJECTED;
     return rotate(list, this.#random).map(({ node, weight }) => [node, weight]);
   }
 
@@ -312,14 +307,15 @@ export class ServerPool<Context = HttpRequest> {
   status(): ServerStatus[] {
     const checkErrors = new Map(this.#checks?.status().map(({ node, error }) => [node, error]));
     return this.#servers.all().map((server) => {
-      const { url, weight, inFlight, requests, failures } = server;
+      const { url, inFlight, requests, failures } = server;
+      const { weight } = this.#servers.stateOf(url) ?? server;
       const state = this.#stateOf(server);
       return { url, weight, state, inFlight, requests, failures, lastError: checkErrors.get(url) ?? server.lastError };
     });
   }
 
   #stateOf({ url, isDraining }: PooledServer): ServerStatus['state'] {
-    if (isDraining) return 'draining';
+    if (isDraining || (effectiveState(this.balancer, url)?.reasons ?? 0) & OUT_OF_SERVICE) return 'draining';
     if ([this.#gate, ...this.#userGates].some((gate) => gate?.isHealthy(url) === false)) return 'down';
     return this.#ejection?.isEjected(url) === true ? 'ejected' : 'up';
   }

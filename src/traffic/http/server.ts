@@ -5,7 +5,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError, TimeoutError } from '../../base/core/errors.ts';
 import { onDeadline, holdProcessUntil } from '../../base/waiting/index.ts';
-import type { Balancer, Lease, RequestResult } from '../balancer/balancer.ts';
+import type { Balancer, Lease, NodeState, RequestResult } from '../balancer/balancer.ts';
 import { ABORTED } from '../balancer/layers/attempts.ts';
 import { DRAINED, setReasons } from '../balancer/reasons.ts';
 import type { HealthChecks } from '../health/health-checks.ts';
@@ -22,7 +22,7 @@ export interface ServerStatus {
   readonly weight: number;
   /**
    * `up`: gets requests; `down`: fails its health checks; `ejected`: taken out for a while after too many failed
-   * requests; `draining`: `drain` was called.
+   * requests; `draining`: `drain` was called, or the server was taken out of service in your `balancer`.
    */
   readonly state: 'up' | 'down' | 'ejected' | 'draining';
   /** Requests that have begun and not ended. */
@@ -171,6 +171,11 @@ export class ServerSet {
   /** The servers' URLs, for `replaceNodes`. */
   get nodes(): readonly string[] {
     return [...this.#servers.keys()];
+  }
+
+  /** A server's state in the balancer, where the user may have changed it. */
+  stateOf(url: string): NodeState | undefined {
+    return this.#balancer.stateOf?.(url);
   }
 
   add(url: string, weight = 1): void {

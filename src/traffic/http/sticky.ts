@@ -51,7 +51,7 @@ export function checkSticky(sticky: unknown): { header?: string; cookie?: string
   return { ...(header === undefined ? { cookie: cookie! } : { header }), learn: checkBoolean('learn', learn ?? false) };
 }
 
-/** Reads the option `sticky`, and warns of options that do not apply to a table. @throws InvalidOptionError */
+/** Reads the option `sticky`, and checks for keys that do not apply to a table. @throws InvalidOptionError, also for a misspelled key */
 export function parseSticky(sticky: StickyBy & StickyOptions, owner: LogOptions): StickySettings<HttpRequest> {
   const { header, cookie, learn } = checkSticky(sticky);
   // Compatibility: 1.0.0 accepts `whenUnavailable` beside a header, and ignores it. Such a proxy must not begin to refuse.

@@ -1,6 +1,6 @@
 import { sum } from '../../base/core/arithmetic.ts';
 import { observeLease, type Lease, type NodesLike, type PickView } from '../balancer/balancer.ts';
-import { pickByCredit } from '../balancer/candidates.ts';
+import { MIN_RELATIVE_WEIGHT, pickByCredit } from '../balancer/candidates.ts';
 import { hasEqualWeights, type Member } from '../balancer/members.ts';
 import { NginxLeastConnections, type SmoothMember } from '../balancer/nginx-least-connections.ts';
 import type { CountedLoad, OpenStreams } from './open-streams.ts';
@@ -11,8 +11,6 @@ import type { ResponseTimes } from './response-times.ts';
  * that of another server.
  */
 const OVERLOAD_FACTOR = 3;
-/** A substitute for an overloaded server must have more than this fraction of the overloaded server's weight. */
-const MIN_RELATIVE_WEIGHT = 1 / 3;
 /** Servers that together have less than this share of the pool's weight are canaries, however fast they are. */
 const MIN_FASTER_SHARE = 1 / 3;
 

@@ -10,6 +10,7 @@ import type { Endpoint } from '../members/endpoint.ts';
 import { NoNodeError } from '../balancer/balancer.ts';
 import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoints.ts';
 import { ByPriority } from '../balancer/layers/by-priority.ts';
+import { rankingLayerOf } from '../balancer/layers/layer.ts';
 import { DOWN, setReasons } from '../balancer/reasons.ts';
 import { noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.ts';
 import { isMemberSource, type Members, type MemberSource } from '../members/member-source.ts';
@@ -190,8 +191,8 @@ export class RpcServerList {
 
   /**
    * Counts a failure, and ejects the server after `MAX_FAILURES` in a row, unless fewer than half of the servers would
-   * remain. A server that fails fast looks idle, and would otherwise attract most calls. Once it is restored, one more
-   * failure ejects it again.
+   * remain; with a standby, unless it is the last. A server that fails fast looks idle, and would otherwise attract most
+   * calls. Once it is restored, one more failure ejects it again.
    */
   failed(id: NodeId): void {
     if (this.#failures === undefined || this.#source.isClosed || this.#avoidedServers.has(id)) return;
@@ -200,7 +201,8 @@ export class RpcServerList {
     if (failures < MAX_FAILURES) return;
     const { nodes } = this.#balancer;
     const usableCount = nodes.filter((node) => !this.#avoidedServers.has(node)).length;
-    if (usableCount - 1 >= nodes.length / 2) this.avoid(id);
+    const minUsable = rankingLayerOf(this.#balancer)?.ranksGroups ? 1 : nodes.length / 2;
+    if (usableCount - 1 >= minUsable) this.avoid(id);
   }
 
   /** Stops sending calls to a server for {@link AVOID_MS}. */

@@ -90,9 +90,9 @@ it.each(['PowerOfTwoChoices', 'LeastOutstanding', 'PeakEwma'])('%s avoids a cana
 });
 
 describe.each(['PeakEwma', 'LatencyQuantile'])('%s with unequal weights', (name) => {
-  function countOf(counted: string, latencyOf: (node: string, request: number) => number): number {
+  function countOf(counted: string, latencyOf: (node: string, request: number) => number, canary = 10): number {
     const balancer = STRATEGIES[name]!();
-    replaceNodes(balancer, { stable: 90, canary: 10 });
+    replaceNodes(balancer, { stable: 100 - canary, canary });
     let count = 0;
     for (let i = 0; i < 1000; i++) {
       const { node, done } = balancer.pick();
@@ -103,8 +103,28 @@ describe.each(['PeakEwma', 'LatencyQuantile'])('%s with unequal weights', (name)
     return count;
   }
 
-  it.each(['stable', 'canary'])('avoids the %s server while it is far slower', (slow) => {
-    expect(countOf(slow, (node) => (node === slow ? 100 : 1))).toBeLessThan(40);
+  it.each([10, 40, 60])('avoids a far slower server that has %d percent of the weight', (percent) => {
+    expect(countOf('canary', (node) => (node === 'canary' ? 100 : 1), percent)).toBeLessThan(40);
+  });
+
+  it.each([1, 10, 25])('keeps a far faster canary of %d percent at its share', (percent) => {
+    expect(countOf('canary', (node) => (node === 'canary' ? 5 : 20), percent)).toBeLessThan(percent * 12 + 5);
+  });
+
+  it('keeps a far faster canary at its share with 20 open requests', () => {
+    const balancer = STRATEGIES[name]!();
+    replaceNodes(balancer, { stable: 99, canary: 1 });
+    const open: (Lease & { endsAt: number })[] = [];
+    let count = 0;
+    for (let i = 0; i < 10_000; i++) {
+      const lease = balancer.pick();
+      if (lease.node === 'canary') count++;
+      if (open.push({ ...lease, endsAt: time + (lease.node === 'canary' ? 5 : 20) }) < 20) continue;
+      const first = open.sort((a, b) => a.endsAt - b.endsAt).shift()!;
+      time = first.endsAt;
+      first.done();
+    }
+    expect(count).toBeLessThan(130);
   });
 
   it('does not move the load to a canary after one slow response', () => {

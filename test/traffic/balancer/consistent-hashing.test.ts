@@ -369,3 +369,7 @@ it('requests without a key follow the weights', () => {
   const picks = Array.from({ length: 100 }, () => balancer.pick(undefined).node);
   expect(picks.filter((node) => node === 'canary')).toHaveLength(5);
 });
+
+it('names a hash that takes the weights of SRV records when the default ring rejects them', () => {
+  expect(() => new ConsistentHashing({ a: 32_767, b: 32_767 }, { key: String })).toThrow('RendezvousHash');
+});

@@ -4,7 +4,7 @@ import { VirtualClock } from 'quorate/testing';
 import { HttpAttempts } from '../../../src/traffic/http/attempts.ts';
 import type { ServersOptions } from '../../../src/traffic/http/server-options.ts';
 import { ServerPool } from '../../../src/traffic/http/server-pool.ts';
-import { ConnectionLimits, PriorityLevels } from 'quorate/balancer/layers';
+import { Backups, ConnectionLimits, PriorityLevels } from 'quorate/balancer/layers';
 import { DOWN } from '../../../src/traffic/balancer/reasons.ts';
 
 const GET = { url: '/', method: 'GET', headers: {}, canRepeat: true };
@@ -153,6 +153,13 @@ describe('ejection from a pool', () => {
     expect(states()).toEqual(['ejected', 'ejected', 'up', 'up']);
   });
 
+  it("may take all primaries if the standby is a backup in the user's balancer", () => {
+    const balancer = new Backups({ make: () => new RoundRobin(), isBackup: (url) => url === 'http://d' });
+    const { fail, states } = poolWith({ servers: [...'abcd'], balancer });
+    fail('abc');
+    expect(states()).toEqual(['ejected', 'ejected', 'ejected', 'up']);
+  });
+
   it('keeps an explicit `maxEjected` when there is a standby', () => {
     const { fail, states } = poolWith({ servers: withStandby, ejection: { maxEjected: 0.25 } });
     fail('abc');
@@ -257,3 +264,27 @@ it.each([
     expect(sendToHeavy()).toHaveLength(row.picks);
   },
 );
+
+describe.each([{}, false as const])("a change on the user's balancer, with `ejection: %o`,", (ejection) => {
+  it('to weight 0 outlasts the next list, and shows in the status', async () => {
+    const balancer = new RoundRobin();
+    async function* servers() {
+      yield ['a', 'b'];
+      balancer.add('http://a', 0);
+      yield ['a', 'b', 'c'];
+    }
+    const { pool, clock } = poolWith({ servers: servers(), balancer, ejection });
+    await clock.run(1);
+    expect(balancer.stateOf('http://a')!.weight).toBe(0);
+    expect(pool.status().map(({ weight }) => weight)).toEqual([0, 1, 1]);
+    balancer.add('http://a', 1);
+    expect(pool.status()[0]!.weight).toBe(1);
+  });
+
+  it('by `setAvailable(url, false)` shows as draining', () => {
+    const balancer = new RoundRobin();
+    const { states } = poolWith({ servers: ['a', 'b'], balancer, ejection });
+    balancer.setAvailable('http://a', false);
+    expect(states()).toEqual(['draining', 'up']);
+  });
+});

@@ -52,6 +52,21 @@ describe('a client', () => {
     await expect(time.settled(who())).rejects.toBe(mistake);
   });
 
+  it.each(['a', 'ab', 'abc'])('reaches its standby when the primaries %s fail their calls', async (primaries) => {
+    const time = new Scene();
+    const fail = (): never => {
+      throw new Error('the database is down');
+    };
+    for (const id of primaries) await time.server(id, implement(names, { who: fail, look: fail }), { onError() {} });
+    await serve(time, ['z']);
+    async function* source() {
+      yield [...primaries, 'z'].map((node) => ({ node, priority: Number(node === 'z') }));
+    }
+    const { who } = (await time.client(source())).service(names);
+    for (let i = 0; i < 5 * primaries.length; i++) await time.rejection(who());
+    expect(await time.settled(who())).toBe('z');
+  });
+
   it('follows a source of servers', async () => {
     const time = new Scene();
     await serve(time, ['a', 'b']);

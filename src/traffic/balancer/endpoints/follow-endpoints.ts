@@ -1,5 +1,5 @@
-import { isList, type FixedMembers } from '../../../base/core/members.ts';
-import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.ts';
+import { namesOf } from '../../../base/core/members.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { createWarnOnce, resolveOnError, type LogOptions } from '../../../base/core/report.ts';
 import type { Endpoint } from '../../members/endpoint.ts';
 import {
@@ -12,7 +12,7 @@ import {
 import { isMemberSource, type Members } from '../../members/member-source.ts';
 import type { Balancer } from '../balancer.ts';
 import { checkBalancer } from '../checks.ts';
-import { walkLayers } from '../layers/layer.ts';
+import { rankingLayerOf, walkLayers } from '../layers/layer.ts';
 import { replaceValidNodes } from '../replace-nodes.ts';
 
 /** Options of {@link followEndpoints}. */
@@ -89,7 +89,7 @@ export async function followEndpoints(
     update(endpoints, skipped);
   };
   const rules = { signal, maxNodes, apply, onError, allowsEmpty: () => allowEmpty };
-  await followSource(isMemberSource(source) ? source : once(namesIn(source)), rules);
+  await followSource(isMemberSource(source) ? source : once(namesOf('source', source)), rules);
 }
 
 /**
@@ -100,20 +100,12 @@ export async function followEndpoints(
 export function checkPriorities(balancer: object, endpoints: readonly Endpoint[]): void {
   const priorities = [...new Set(endpoints.map(({ priority = 0 }) => priority))].sort((a, b) => a - b);
   if (priorities.length < 2) return;
-  const layers = [...walkLayers(balancer as Balancer<never>)];
   // Only balancers and hashes choose servers. `HealthChecks` must get the standby too.
-  const choosesServers = layers.some((layer) => 'pick' in layer || 'getN' in layer);
-  if (!choosesServers || layers.some((layer) => 'ranksGroups' in layer)) return;
+  const choosesServers = walkLayers(balancer as Balancer<never>).some((layer) => 'pick' in layer || 'getN' in layer);
+  if (!choosesServers || rankingLayerOf(balancer)) return;
   throw new EndpointsRefusedError(
     `it has the priorities ${priorities.join(', ')}, which the balancer would treat alike; add PriorityLevels or Backups`,
   );
-}
-
-/** A short form of `listMembers`, whose messages would not fit into the size limit of `quorate/balancer`. */
-function namesIn(members: FixedMembers): string[] {
-  return isList(members)
-    ? [...members]
-    : checkRecord('source', members, 'a list, a record or a source').map(([name]) => name);
 }
 
 async function* once(names: readonly string[]): AsyncGenerator<readonly string[], void> {

@@ -7,13 +7,17 @@ import { Grouped, isLease } from './grouped.ts';
  * levels have no usable server, as SRV records require (RFC 2782).
  */
 export class ByPriority<Context> extends Grouped<number, Context> {
-  readonly ranksGroups = true;
   /** The priority of each server; 0 if it is missing. A change applies when the server is added again. */
   priorities: ReadonlyMap<string, number> = new Map();
   #levels: Group<number, Context>[] | undefined;
 
   constructor(createBalancer: () => Balancer<Context>) {
     super(createBalancer, true);
+  }
+
+  /** Whether there is a standby. */
+  get ranksGroups(): boolean {
+    return this.groups.drop(1).some(() => true);
   }
 
   pick(context: Context, view?: PickView): Lease {

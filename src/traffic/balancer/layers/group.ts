@@ -1,5 +1,5 @@
 import type { Balancer, NodeState } from '../balancer.ts';
-import { DOWN, DRAINED, EJECTED, FULL, isUp, MAINTENANCE, setReasons, STARTING, STOPPED } from '../reasons.ts';
+import { AGENT_DOWN, DOWN, DRAINED, EJECTED, FULL, isUp, OUT_OF_SERVICE, setReasons, STARTING } from '../reasons.ts';
 import type { Reasons, ServerState } from '../reasons.ts';
 import { effectiveState } from './effective-state.ts';
 import type { Layer } from './layer.ts';
@@ -125,7 +125,7 @@ export class Group<Key, Context> {
 
   /** The reasons to pass to the group's balancer. In panic mode, being down or ejected does not block a server. */
   #innerReasons(reasons: Reasons): Reasons {
-    return this.#panics ? reasons & ~(DOWN | STARTING | EJECTED) : reasons;
+    return this.#panics ? reasons & ~(DOWN | AGENT_DOWN | STARTING | EJECTED) : reasons;
   }
 
   stateOf(node: string): (NodeState & ServerState) | undefined {
@@ -186,7 +186,7 @@ export class Group<Key, Context> {
     if (weight === 0 || (reasons & DRAINED) !== 0) return;
     this.hosts += delta;
     if ((reasons & STARTING) !== 0) this.#startingCount += delta;
-    else if ((reasons & (MAINTENANCE | STOPPED)) !== 0) this.#maintenanceCount += delta;
+    else if ((reasons & OUT_OF_SERVICE) !== 0) this.#maintenanceCount += delta;
     if (!isUp(reasons)) return;
     this.available += delta;
     if (reasons === 0) this.free += delta;

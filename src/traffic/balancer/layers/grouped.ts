@@ -14,7 +14,7 @@ import { nextReasons, type ServerState } from '../reasons.ts';
 import { Group } from './group.ts';
 import { LayerOrderError, walkLayers, type Layer } from './layer.ts';
 import { shareQueue } from './server-queue.ts';
-import { tagWithWaitKey, waitsForOneServer } from './wait-keys.ts';
+import { tagWithWaitKey, waitsForOwnServers } from './wait-keys.ts';
 
 /**
  * The maximum number of groups that a layer chooses by weight or load for one request, since each choice is O(groups).
@@ -35,7 +35,8 @@ export interface GroupedOptions<Context> {
    * next group once it has tried all healthy servers of its own.
    *
    * @defaultValue true for `Backups` and `PriorityLevels`, so that a standby gets nothing while the primary is healthy.
-   * False for `PreferLocal` and `TwoLevels`: a full group overflows into another one, as in nginx
+   * False for `PreferLocal` and `TwoLevels`: a full group overflows into another one, as in nginx. A request with a
+   * hashed key waits there too, unless `epsilon` or `maxInFlight` of `ConsistentHashing` lets keys overflow
    */
   readonly waitWhenFull?: boolean;
 }
@@ -44,7 +45,9 @@ export interface GroupedOptions<Context> {
 export type GroupResult = Lease | QuorateError | undefined;
 
 /** A strategy that picks by a key. */
-interface HasAffinity<Context> {
+export interface HasAffinity<Context> {
+  /** Whether keys may leave a busy server. */
+  readonly overflows?: boolean;
   affinityKeyOf(context: Context): HashKey;
 }
 
@@ -52,7 +55,7 @@ interface HasAffinity<Context> {
  * Finds the outermost strategy that routes by a request's key, such as consistent hashing. It also searches the
  * balancer with which a `TwoLevels` chooses its groups.
  */
-function keyedStrategyOf<Context>(balancer: Balancer<Context>): HasAffinity<Context> | undefined {
+export function keyedStrategyOf<Context>(balancer: Balancer<Context>): HasAffinity<Context> | undefined {
   for (const layer of walkLayers(balancer)) {
     if ('affinityKeyOf' in layer) return layer as HasAffinity<Context>;
     const { keyedGroupBalancer } = layer as Balancer<Context> & { keyedGroupBalancer?: Balancer<Context> };
@@ -85,15 +88,18 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   readonly #waitsWhenFull: boolean;
   /** The outermost strategy in `#sampleBalancer` that routes by a request's key, if any. */
   readonly #keyedStrategy: HasAffinity<Context> | undefined;
+  /** Whether the user lets a hashed key leave its full group. @internal */
+  protected readonly movesKeys: boolean;
   /** The seed for the hash of a request's key. It differs between nested layers, so that they choose independently. */
   readonly #seed: number;
 
-  constructor(make: () => Balancer<Context>, waitWhenFull: boolean) {
-    this.#waitsWhenFull = checkBoolean('waitWhenFull', waitWhenFull);
+  constructor(make: () => Balancer<Context>, waitWhenFull: boolean | undefined) {
+    this.#waitsWhenFull = checkBoolean('waitWhenFull', waitWhenFull ?? false);
     this.#balancerFactory = make;
     this.#sampleBalancer = this.#createBalancer();
     const layers = [...walkLayers(this.#sampleBalancer)];
     this.#keyedStrategy = keyedStrategyOf(this.#sampleBalancer);
+    this.movesKeys = waitWhenFull === false || this.#keyedStrategy?.overflows === true;
     this.#seed = layers.length;
     for (const layer of layers) {
       const { judgesHealth, remembersNodes } = layer as Partial<Layer>;
@@ -118,7 +124,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   protected abstract changed(group: Group<Key, Context>): void;
 
   /** The groups, in order of creation. @internal */
-  protected get groups(): Iterable<Group<Key, Context>> {
+  protected get groups(): IteratorObject<Group<Key, Context>> {
     return this.#groups.values();
   }
 
@@ -173,9 +179,15 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   protected attempt(group: Group<Key, Context> | undefined, context: Context, view: PickView | undefined): GroupResult {
     if (group === undefined) return undefined;
     // Skip a group without free servers. Its `pick` would throw, and creating an error is slow.
-    const found = group.free === 0 && !group.panics ? undefined : this.#tryPick(group.balancer, context, view);
+    const isSkipped = group.free === 0 && !group.panics && !this.#mayHoldKey(group);
+    const found = isSkipped ? undefined : this.#tryPick(group.balancer, context, view);
     if (!isLease(found)) this.checkMayLeave(group, group.healthy(), view, found);
     return found;
+  }
+
+  /** Whether the strategy of a full group must be asked, since a request's key may have to wait for a server there. */
+  #mayHoldKey(group: Group<Key, Context>): boolean {
+    return this.hasKeyedStrategy && !this.movesKeys && group.available > 0;
   }
 
   /**
@@ -302,8 +314,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
       return pickWithView(balancer, context, view);
     } catch (error) {
       if (isQuorateError(error, 'no-node')) return undefined;
-      // A request whose key belongs to a full server waits for that server, not for its group.
-      if (isQuorateError(error, 'overloaded') && !waitsForOneServer(error)) return error;
+      // A request whose key belongs to a full server or group waits for it, and tries no other group.
+      if (isQuorateError(error, 'overloaded') && !waitsForOwnServers(error)) return error;
       throw error;
     }
   }

@@ -18,6 +18,8 @@ interface LayerServer {
   reasons: Reasons;
   /** The state that was passed to the inner balancer. */
   readonly inner: { weight: number; reasons: Reasons };
+  /** The weight that the inner balancer reported then. It differs if a custom balancer's `add` scales weights. */
+  storedWeight: number | undefined;
 }
 
 /**
@@ -111,7 +113,8 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     const state = this.#servers.get(node);
     if (state === undefined) return;
     const weight = state.weight * this.factor(node);
-    if (weight !== state.inner.weight) this.#setInnerWeight(node, state, weight, true);
+    if (weight !== state.inner.weight && this.#weightOf(node, state) > 0)
+      this.#setInnerWeight(node, state, weight, true);
     state.inner.reasons = state.reasons | (this.allows(node) ? 0 : this.ownReasonBit(node));
     setReasons(this.inner, node, state.inner.reasons);
     this.onInnerUpdated?.();
@@ -120,6 +123,17 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   #setInnerWeight(node: string, state: LayerServer, weight: number, isRescaling: boolean): void {
     (this.inner as Layer<Context>).add(node, weight, isRescaling);
     state.inner.weight = weight;
+    state.storedWeight = this.inner.stateOf?.(node)?.weight;
+  }
+
+  /**
+   * A server's weight. A weight that was set directly on an inner balancer replaces this layer's. While this layer
+   * scales the weight, only 0 does, since any other may have been computed from the scaled weight.
+   */
+  #weightOf(node: string, { weight, inner, storedWeight }: LayerServer): number {
+    const current = this.inner.stateOf?.(node)?.weight;
+    if (current === undefined || current === storedWeight) return weight;
+    return current === 0 || inner.weight === weight ? current : weight;
   }
 
   get nodes(): readonly string[] {
@@ -128,7 +142,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   stateOf(node: string): NodeState | undefined {
     const server = this.#servers.get(node);
-    return server && { weight: server.weight, available: server.available };
+    return server && { weight: this.#weightOf(node, server), available: server.available };
   }
 
   /** The balancers that this layer wraps directly, for `walkLayers`. @internal */
@@ -156,7 +170,8 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
       return;
     }
     this.inner.add(node, weight);
-    this.#servers.set(node, { weight, available: true, reasons: 0, inner: { weight, reasons: 0 } });
+    const storedWeight = this.inner.stateOf?.(node)?.weight;
+    this.#servers.set(node, { weight, available: true, reasons: 0, inner: { weight, reasons: 0 }, storedWeight });
     this.revision++;
     this.added(node);
     this.tell(node);
@@ -218,6 +233,16 @@ export function* walkLayers<Context>(balancer: Balancer<Context>): Generator<Bal
   yield balancer;
   const inside = (balancer as Partial<Layer<Context>>).inside ?? [];
   for (const inner of inside) yield* walkLayers(inner);
+}
+
+/**
+ * The outermost layer of a balancer that prefers some servers to others, such as `Backups`. While its `ranksGroups` is
+ * true, a standby gets requests only when the preferred servers are out, so all but one server may be ejected.
+ */
+export function rankingLayerOf(balancer: object): { readonly ranksGroups: boolean } | undefined {
+  for (const layer of walkLayers(balancer as Balancer<never>))
+    if ('ranksGroups' in layer) return layer as { readonly ranksGroups: boolean };
+  return undefined;
 }
 
 /** Layers are nested in the wrong order. Code `layer-order`: the message says what to do. */

@@ -5,12 +5,17 @@
  */
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { checkBoolean, checkOptions } from '../../../base/core/options.ts';
-import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/outlier-detector.ts';
+import {
+  DEFAULT_MAX_EJECTED,
+  OutlierDetector,
+  type OutlierDetectorOptions,
+  type OutlierStatus,
+} from '../../health/outlier-detector.ts';
 import { observeLease, type Balancer, type Lease, type PickView } from '../balancer.ts';
 import { EJECTED, MAINTENANCE, type Reasons } from '../reasons.ts';
 import { isUsable } from './effective-state.ts';
 import { OUTRUN_WHILE_HUNG } from './hang-watch.ts';
-import { Layer, forbidInside, walkLayers } from './layer.ts';
+import { Layer, forbidInside, rankingLayerOf, walkLayers } from './layer.ts';
 
 /** How many last-resort requests must succeed in a row to end an ejection. */
 const SUCCESSES_TO_RETURN = 5;
@@ -40,7 +45,8 @@ interface Probation {
  * `OutlierDetectorOptions` sets when and for how long.
  *
  * By default, ejections stop once half of the servers are ejected, so that a shared failure, such as of a database,
- * does not eject them all. Put `SlowStart` inside this layer.
+ * does not eject them all. Around `Backups` or `PriorityLevels`, all but one may be ejected, so that a standby can take
+ * over. Put `SlowStart` inside this layer.
  *
  * A request that has no other server left gets an ejected one, unless `lastResort` is false. Five such successes in a
  * row end the ejection. So do passed `HealthChecks` of a `HealthGate`: two for a first
@@ -68,6 +74,8 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   /** The ejected servers, in the order in which they become the last resort. */
   readonly #ejected = new Map<string, Probation>();
   readonly #offersLastResort: boolean;
+  /** The layer inside that may have a standby. Undefined if there is none, or if the user has set `maxEjected`. */
+  readonly #ranking: ReturnType<typeof rankingLayerOf>;
   #ignoresEjections = false;
 
   /**
@@ -93,6 +101,16 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
       },
     });
     for (const inside of walkLayers(inner)) if ('outlierEjection' in inside) inside.outlierEjection = this;
+    this.#ranking = options.maxEjected === undefined ? rankingLayerOf(inner) : undefined;
+  }
+
+  override add(node: string, weight?: number, isRescaling?: boolean): void {
+    super.add(node, weight, isRescaling);
+    this.#updateMaxEjected();
+  }
+
+  #updateMaxEjected(): void {
+    if (this.#ranking) this.outlierDetector.maxEjected = this.#ranking.ranksGroups ? 1 : DEFAULT_MAX_EJECTED;
   }
 
   /** Picks a server that is not ejected, or an ejected one if no other is left. @throws NoNodeError */
@@ -176,6 +194,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   protected override removed(node: string): void {
     this.outlierDetector.remove(node);
     this.#ejected.delete(node);
+    this.#updateMaxEjected();
   }
 
   protected override allows(node: string): boolean {

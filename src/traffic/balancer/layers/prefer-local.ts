@@ -43,7 +43,7 @@ export interface PreferLocalOptions<Context = void> extends GroupedOptions<Conte
  * With 4 local servers, the zone keeps all requests while 3 are available, 70 % with 2, and 35 % with 1.
  *
  * Avoid it for very small zones, where one failed server moves much of the load. If the chosen zone has no free server,
- * other zones are tried, unless `waitWhenFull` is set.
+ * other zones are tried, unless the request has a hashed key or `waitWhenFull` is set.
  *
  * A pick takes one random number and O(zones), or O(servers) at the first pick after a change.
  */
@@ -67,7 +67,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
   constructor(options: PreferLocalOptions<Context>) {
     checkOptions('options', options, 'an object with make, zone and zoneOf');
     const { make, zone, zoneOf, overprovisioning, localShareOfClients = 0, random = systemRandom } = options;
-    super(make, options.waitWhenFull ?? false);
+    super(make, options.waitWhenFull);
     if (typeof zone !== 'string') throw new InvalidOptionError('zone', zone, 'a name');
     this.#zone = zone;
     this.#zoneOf = checkFunction('zoneOf', zoneOf);

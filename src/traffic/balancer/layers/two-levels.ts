@@ -6,10 +6,19 @@ import { pickWithView } from '../pick-view.ts';
 import { DOWN, FULL, setReasons, type ServerState } from '../reasons.ts';
 import { effectiveState } from './effective-state.ts';
 import type { Group } from './group.ts';
-import { Grouped, isLease, MAX_CHOICES, type GroupedOptions, type GroupResult } from './grouped.ts';
+import {
+  Grouped,
+  isLease,
+  keyedStrategyOf,
+  MAX_CHOICES,
+  type GroupedOptions,
+  type GroupResult,
+  type HasAffinity,
+} from './grouped.ts';
 import { forbidInside, walkLayers } from './layer.ts';
 import { PriorityLevels } from './priority-levels.ts';
 import { shareQueue } from './server-queue.ts';
+import { keyGroupFullError } from './wait-keys.ts';
 
 /** Options of {@link TwoLevels}. */
 export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context> {
@@ -31,7 +40,7 @@ export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context
  * or version by weight, and then a server by requests in flight.
  *
  * To prefer one group over another, use `PriorityLevels`, `PreferLocal` or `Backups`. If the chosen group has no free
- * server, other groups are tried, unless `waitWhenFull` is set.
+ * server, other groups are tried, unless the request has a hashed key or `waitWhenFull` is set.
  *
  * A pick costs one pick of a group and one of a server, plus O(servers in the group) after the group has changed.
  *
@@ -50,6 +59,8 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   readonly #groupOf: (node: string) => string;
   readonly #weightOf: ((group: string) => number) | undefined;
   readonly #picksByKey: boolean;
+  /** The strategy in `#groupBalancer` whose keys wait for their full group, if any. */
+  readonly #keyedStrategy: HasAffinity<Context> | undefined;
   /** The groups for which `weightOf` last returned 0. */
   readonly #drainedGroups = new WeakSet<Group<string, Context>>();
   /** Groups whose weight or availability must be updated in `#groupBalancer`. */
@@ -59,7 +70,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   constructor(options: TwoLevelsOptions<Context>) {
     checkOptions('options', options, 'an object with make, groups and groupOf');
     const { make, groups, groupOf, weightOf } = options;
-    super(make, options.waitWhenFull ?? false);
+    super(make, options.waitWhenFull);
     checkEmpty('groups', groups, 'an empty balancer; groups are added to it for you');
     checkFunction('groupOf', groupOf);
     const reason =
@@ -68,6 +79,8 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     this.#groupBalancer = groups;
     // Strategies that hash a request's key have the weighting `placed`: their weights decide where keys are placed.
     this.#picksByKey = [...walkLayers(groups)].some(({ weighting }) => weighting === 'placed');
+    const keyedStrategy = keyedStrategyOf(groups);
+    this.#keyedStrategy = this.movesKeys || keyedStrategy?.overflows ? undefined : keyedStrategy;
     shareQueue(this, groups);
     this.#groupOf = groupOf;
     this.#weightOf = weightOf;
@@ -83,7 +96,15 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     const groupLease = this.#pickNamed(this.keptGroup(view)?.key) ?? this.#pickGroup(context, view && new Set());
     if (groupLease === undefined) throw new NoNodeError(this.nodes.length);
     const found = this.#attemptWith(groupLease, context, view);
-    return isLease(found) ? found : this.firstLease(this.#fallbacks(groupLease.node, found, context, view));
+    if (isLease(found)) return found;
+    if (!view?.excluded.size) this.#checkKeyMayLeave(this.group(groupLease.node)!, found, context);
+    return this.firstLease(this.#fallbacks(groupLease.node, found, context, view));
+  }
+
+  /** @throws OverloadedError if the request has a key, and the key's group is only full */
+  #checkKeyMayLeave(group: Group<string, Context>, overload: Error | undefined, context: Context): void {
+    if (this.#keyedStrategy === undefined || this.#keyedStrategy.affinityKeyOf(context).length === 0) return;
+    for (const node of group.healthy()) if (overload ?? group.isFull(node)) throw keyGroupFullError(node);
   }
 
   /** Calls `weightOf` for all groups again before the next pick. Call it when its results have changed. */

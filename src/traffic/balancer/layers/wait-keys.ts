@@ -33,7 +33,14 @@ export function serverFullError(owner: 'session' | 'key', node: string): Overloa
   return error;
 }
 
-/** Whether an error comes from {@link serverFullError}. */
-export function waitsForOneServer(error: object): boolean {
+/** The error for a request whose key belongs to a full group, for which `node` stands. */
+export function keyGroupFullError(node: string): OverloadedError {
+  const error = new OverloadedError(`the group of this key, with ${node},`, 'concurrent requests');
+  waitKeys.set(error, `=~${node}`);
+  return error;
+}
+
+/** Whether an error comes from {@link serverFullError} or {@link keyGroupFullError}, so that no other group will do. */
+export function waitsForOwnServers(error: object): boolean {
   return waitKeys.get(error)?.startsWith('=') === true;
 }

@@ -428,3 +428,12 @@ describe('followEndpoints with a balancer that scales weights', () => {
     expect(balancer.stateOf('a')?.weight).toBe(2);
   });
 });
+
+it.each([[{ a: 90, b: 10 }], [new Map([['a', 90]])]])(
+  'refuses the weights %o instead of dropping them',
+  async (weights) => {
+    await expect(followEndpoints(new RoundRobin(), weights as never)).rejects.toMatchObject({
+      option: expect.stringMatching(/^source/),
+    });
+  },
+);

@@ -97,8 +97,10 @@ describe('with a hashing strategy', () => {
     expect(new Set(placement(balancer)).size).toBe(4);
   });
 
-  it('PreferLocal keeps each key on one server while the local zone is full', () => {
-    const balancer = new ConnectionLimits(new PreferLocal({ make, zone: 'a', zoneOf }), { maxPerNode: 200 });
+  it('PreferLocal with `waitWhenFull: false` keeps each key on one server while the local zone is full', () => {
+    const balancer = new ConnectionLimits(new PreferLocal({ waitWhenFull: false, make, zone: 'a', zoneOf }), {
+      maxPerNode: 200,
+    });
     replaceNodes(balancer, [...'abc']);
     for (let i = 0; i < 200; i++) balancer.pickNode('a');
     expect(placement(balancer)).toEqual(placement(balancer));
