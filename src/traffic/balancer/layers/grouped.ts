@@ -90,6 +90,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   readonly #keyedStrategy: HasAffinity<Context> | undefined;
   /** Whether the user lets a hashed key leave its full group. @internal */
   protected readonly movesKeys: boolean;
+  /** Whether a full group's balancer must be asked: a key may have to wait there, or a level in panic may have a server. */
+  readonly #asksFullGroups: boolean;
   /** The seed for the hash of a request's key. It differs between nested layers, so that they choose independently. */
   readonly #seed: number;
 
@@ -100,6 +102,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     const layers = [...walkLayers(this.#sampleBalancer)];
     this.#keyedStrategy = keyedStrategyOf(this.#sampleBalancer);
     this.movesKeys = waitWhenFull === false || this.#keyedStrategy?.overflows === true;
+    this.#asksFullGroups =
+      (this.hasKeyedStrategy && !this.movesKeys) || layers.some((layer) => 'hasOnlyUnhealthy' in layer);
     this.#seed = layers.length;
     for (const layer of layers) {
       const { judgesHealth, remembersNodes } = layer as Partial<Layer>;
@@ -179,15 +183,10 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   protected attempt(group: Group<Key, Context> | undefined, context: Context, view: PickView | undefined): GroupResult {
     if (group === undefined) return undefined;
     // Skip a group without free servers. Its `pick` would throw, and creating an error is slow.
-    const isSkipped = group.free === 0 && !group.panics && !this.#mayHoldKey(group);
+    const isSkipped = group.free === 0 && !group.panics && !(this.#asksFullGroups && group.available > 0);
     const found = isSkipped ? undefined : this.#tryPick(group.balancer, context, view);
     if (!isLease(found)) this.checkMayLeave(group, group.healthy(), view, found);
     return found;
-  }
-
-  /** Whether the strategy of a full group must be asked, since a request's key may have to wait for a server there. */
-  #mayHoldKey(group: Group<Key, Context>): boolean {
-    return this.hasKeyedStrategy && !this.movesKeys && group.available > 0;
   }
 
   /**
