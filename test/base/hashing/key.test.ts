@@ -106,3 +106,7 @@ function plainMurmur32(key: Uint8Array, seed: number): number {
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
   return (h ^ (h >>> 16)) >>> 0;
 }
+
+it.each([hashKey32, hashKey128])('%o refuses a seed of more than 32 bits', (hash) => {
+  expect(() => hash('key', 2 ** 32)).toThrow('seed is 4294967296');
+});

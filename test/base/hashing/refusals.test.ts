@@ -70,3 +70,38 @@ describe('a weight that an algorithm cannot follow', () => {
     });
   });
 });
+
+describe('`add` of JumpHash', () => {
+  it('takes back a node that was removed from the middle, and restores the placement', () => {
+    const hash = new JumpHash(['a', 'b', 'c']);
+    hash.remove('b');
+    hash.add('b');
+    expect(placementOf(hash)).toEqual(placementOf(new JumpHash(['a', 'b', 'c'])));
+  });
+
+  it('refuses a new node before the remaining ones after the last node is removed', () => {
+    const hash = new JumpHash(['a', 'c', 'e']);
+    hash.remove('e');
+    expect(() => hash.add('b')).toThrow('a name that sorts after c');
+  });
+
+  it.each([
+    ['previous', ['a', 'db-10'], 'db-9'],
+    ['next', ['db-9', 'z'], 'db-10'],
+  ])('refuses a number that is out of order with the %s node, among other names', (_, names, node) => {
+    const hash = new JumpHash();
+    for (const name of names) hash.add(name);
+    expect(() => hash.add(node)).toThrow('zero-padded numbers');
+  });
+});
+
+it.each([
+  ['all weights are 0', { a: 0, b: 0 }],
+  ['a small weight belongs to the only node', { a: 0.02 }],
+])('HashRing accepts initial nodes if %s', (_, nodes) => {
+  expect(new HashRing(nodes).nodes).toEqual(Object.keys(nodes));
+});
+
+it('KetamaRing accepts a weight that gives a node a single digest', () => {
+  expect(ketamaRing({ light: 1, heavy: 59 }).getN('key', 2)).toContain('light');
+});

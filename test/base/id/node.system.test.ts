@@ -21,6 +21,12 @@ it('the main thread and each worker thread make different message ids', async ()
   expect(ids.map((id) => parseMessageId(id).gpid.pid)).toEqual(Array(4).fill(process.pid));
 });
 
+it('the default nonces of worker threads differ in their low 20 bits, which are not random', async () => {
+  const ids = await Promise.all([{}, {}].map(firstIdOfThread));
+  const [first, second] = ids.map((id) => parseMessageId(id).gpid.nonce! % 2 ** 20);
+  expect(first).not.toBe(second);
+});
+
 it.each([
   ['has no nonce', { nonce: false }],
   ['comes from the main thread', { gpid: formatGpid(localGpid({ ...address, nonce: true })) }],

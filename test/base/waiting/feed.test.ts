@@ -1,5 +1,5 @@
 import { getEventListeners } from 'node:events';
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Feed } from '../../../src/base/waiting/index.ts';
 
 function open(signal?: AbortSignal) {
@@ -95,4 +95,46 @@ it('a reader that leaves a Feed ends its own pending read, and no other', async 
   ]);
   expect((await feed[Symbol.asyncIterator]().next()).value).toEqual(['a']);
   expect(stop).not.toHaveBeenCalled();
+});
+
+describe('Feed.applied', () => {
+  function openWithFollower() {
+    const { feed, set } = open();
+    // A second reader keeps the feed open when the follower leaves.
+    feed[Symbol.asyncIterator]();
+    return { feed, set, follower: feed[Symbol.asyncIterator]({}) };
+  }
+
+  const stateOf = (applied: Promise<void>): Promise<string> =>
+    Promise.race([applied.then(() => 'resolved'), new Promise<string>((resolve) => setImmediate(resolve, 'pending'))]);
+
+  it('waits for a follower that has not begun to read', async () => {
+    const { feed, set } = openWithFollower();
+    set('a');
+    expect(await stateOf(feed.applied())).toBe('pending');
+  });
+
+  it('waits until a follower that has got a new value reads on', async () => {
+    const { feed, set, follower } = openWithFollower();
+    void follower.next();
+    set('a');
+    const applied = feed.applied();
+    expect(await stateOf(applied)).toBe('pending');
+    void follower.next();
+    expect(await stateOf(applied)).toBe('resolved');
+  });
+
+  it('resolves when the follower that it waits for leaves', async () => {
+    const { feed, follower } = openWithFollower();
+    const applied = feed.applied();
+    await follower.return!();
+    expect(await stateOf(applied)).toBe('resolved');
+  });
+
+  it('resolves when the feed ends while a follower is behind', async () => {
+    const { feed } = openWithFollower();
+    const applied = feed.applied();
+    feed.end();
+    expect(await stateOf(applied)).toBe('resolved');
+  });
 });

@@ -41,3 +41,9 @@ describe('the effects of a heartbeat machine', () => {
     expect(sent).toEqual(['silence b', 'beat b']);
   });
 });
+
+it('a heartbeat machine repeats its requests in the order of names, whichever peer was watched first', () => {
+  const machine = start('watch');
+  sentAfter(machine, 0, { type: 'watch', peer: 'a' });
+  expect(sentAfter(machine, 600)).toEqual(['request a', 'request b']);
+});

@@ -176,3 +176,55 @@ describe('`endpoints`', () => {
     expect(seen).toEqual([[['b', 'c'], true]]);
   });
 });
+
+describe('`ready` with peers from `watch`', () => {
+  it('resolves when the only silent peer is unwatched', async () => {
+    const { start, stateAfter } = createGroup();
+    const a = start('a', {});
+    a.watch('b');
+    const ready = a.ready();
+    expect(await stateAfter(100, ready)).toBe('pending');
+    a.unwatch('b');
+    expect(await stateAfter(100, ready)).toBe('ready');
+  });
+
+  it('gives a silent peer the whole wait if it is watched after the others have answered', async () => {
+    const { clock, start, stateAfter } = createGroup();
+    const a = (start('b'), start('a', {}));
+    a.watch('b');
+    await clock.run(9000);
+    a.watch('c');
+    expect(await stateAfter(5000, a.ready())).toBe('pending');
+  });
+
+  it('rejects with `closed` if `close` is called while a peer is silent', async () => {
+    const { start, stateAfter } = createGroup();
+    const a = start('a', {});
+    a.watch('b');
+    const state = stateAfter(100, a.ready());
+    await a.close();
+    expect(await state).toMatchObject({ code: 'closed' });
+  });
+});
+
+describe('a part that follows `endpoints`', () => {
+  function startPart(options: Partial<HeartbeatsOptions>) {
+    const { clock, start } = createGroup();
+    const heartbeats = start('a', options);
+    const list = new MemberList({ name: 'part', clock, transport: { id: 'a' }, reporting: {}, onChange() {} });
+    list.follow(heartbeats.endpoints());
+    return { clock, list };
+  }
+
+  it('has a provisional list while a member is awaited', async () => {
+    const { clock, list } = startPart({ members: ['a', 'b'] });
+    await clock.run(2000);
+    expect(list.source.isKnown).toBe(false);
+  });
+
+  it('has a known list when the wait for a dead member ends, although a long interval delays its suspicion', async () => {
+    const { clock, list } = startPart({ members: ['a', 'b'], intervalMs: 60_000 });
+    await clock.run(10_100);
+    expect(list.source.isKnown).toBe(true);
+  });
+});
