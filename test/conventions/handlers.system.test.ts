@@ -269,10 +269,10 @@ describe('a handler that returns without doing its work', () => {
     ['consumers', 'stream s'],
     ['tasks', 'tasks t'],
     ['RabbitMQ', 'queue q'],
-  ])('logs a failed `Response` returned by the handler, and does not retry (%s)', async (name, owner) => {
+  ])('reports and retries an attempt that returns a failed `Response` (%s)', async (name, owner) => {
     const { events } = await start(name, async () => new Response('', { status: 503 }));
     await advance(1000);
     expect(reports).toContainEqual(expect.stringMatching(`${owner} .*status 503`));
-    expect(events).not.toContain('a1');
+    expect(events).toContain('a1');
   });
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { isQuorateError } from '../../src/entries/core.ts';
 import { VirtualClock } from '../../src/entries/testing.ts';
 import { nextTurn } from '../support/next-turn.ts';
 import { catchWarnings } from '../support/warnings.ts';
@@ -8,6 +9,11 @@ import { createFixture, type ExportFactory, createWith, collectErrorSinks, allRo
 /** Each warning is printed once per process, so each test uses a different option name. */
 let unknownOptions = 0;
 const unknownOption = (): string => `zzz${++unknownOptions}`;
+
+/** The import paths of primitives without I/O, which leave option names to the types. */
+const WITHOUT_IO = /quorate\/(balancer|clock|codec|detector|hashing|id|quorum\/analysis)(\/(layers|node|sharding))?$/;
+/** The parts of those paths that have a queue, a `log` or a secret. */
+const CHECKED_ANYWAY = /^(ConnectionLimits|CookieSessions|OutlierEjection|followEndpoints) /;
 
 function testUnknownOption(make: ExportFactory): void {
   it('warns once about an unknown option, and not about valid options', async () => {
@@ -19,13 +25,14 @@ function testUnknownOption(make: ExportFactory): void {
 }
 
 function testUnknownWaitOption({ prepare }: WaitCheck): void {
-  it('warns about an unknown option', async () => {
+  it('warns about an unknown option, or refuses it in a stored definition', async () => {
     const { call } = await prepare(createFixture());
     const [warnings, option, controller] = [catchWarnings(), unknownOption(), new AbortController()];
-    const ended = call({ signal: controller.signal, [option]: 1 }).catch(() => {});
+    const ended = call({ signal: controller.signal, [option]: 1 }).catch((error: unknown) => error);
     controller.abort(new Error('given up'));
-    await ended;
-    expect(warnings.map(({ message }) => message.split(' ')[0])).toContain(option);
+    const result = await ended;
+    const reports = isQuorateError(result, 'unknown-option') ? [result] : warnings;
+    expect(reports.map(({ message }) => message.split(' ')[0])).toContain(option);
   });
 }
 
@@ -58,7 +65,8 @@ function testClosingDuringWait({ prepare, outlivesClose }: WaitCheck): void {
 }
 
 for (const { title, make, waits = {}, fails } of allRows) {
-  if (typeof make === 'function') describe(title, () => testUnknownOption(make));
+  const checksKeys = !WITHOUT_IO.test(title) || CHECKED_ANYWAY.test(title);
+  if (typeof make === 'function' && checksKeys) describe(title, () => testUnknownOption(make));
   if (typeof fails === 'function')
     describe(title, () => {
       it('sends a background error to `log` when `onError` is not set', async () =>

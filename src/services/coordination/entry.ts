@@ -14,7 +14,9 @@ export interface Entry {
 }
 
 /** A UTF-8 decoder that keeps a leading byte order mark, since the mark is part of the key or value. */
-export const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { ignoreBOM: true });
+export const decoder: { decode(bytes: Uint8Array): string } = /* @__PURE__ */ new TextDecoder('utf-8', {
+  ignoreBOM: true,
+});
 
 /**
  * The {@link Entry} that an engine returns. It does not copy the bytes, so do not change them afterwards.

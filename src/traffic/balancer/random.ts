@@ -80,4 +80,9 @@ export class Random extends UncountedMembers {
 export type WeightedRandomOptions = RandomOptions;
 
 /** Another name for {@link Random}, which follows weights. */
-export class WeightedRandom extends Random {}
+export class WeightedRandom extends Random {
+  /** @throws InvalidOptionError */
+  constructor(nodes: NodesLike = [], options: WeightedRandomOptions = {}) {
+    super(nodes, options);
+  }
+}

@@ -62,6 +62,8 @@ export interface AttemptsOptions {
   readonly maxAttempts: number;
   /** When an idempotent call is also sent to a second server; `undefined` for never. */
   readonly hedgeMs: number | undefined;
+  /** Aborts when the sender closes. */
+  readonly closed?: AbortSignal;
   /** Called when no server could be picked. */
   readonly onNoServer: () => void;
   /** Receives the result of each attempt, by server. */
@@ -196,12 +198,12 @@ export class Attempts implements Waiter {
 
   /** How the call is retried after an error, where that is safe. */
   #retryPlan(): RetryPlan<unknown> {
-    const { clock, random, onNoServer: onNoneLeft } = this.#options;
+    const { clock, random, closed, onNoServer: onNoneLeft } = this.#options;
     const call = this.#call;
     const send = ({ node }: Lease): Promise<unknown> => this.#attempt(node, call.signal);
     const mayRetry = (lastError: unknown): boolean => this.#mayRepeat(lastError);
     const requestedDelayMs = (): number => Math.max(0, this.#notBefore - clock.now());
-    return { ...BACKOFF, send, mayRetry, random, onNoneLeft, requestedDelayMs };
+    return { ...BACKOFF, send, mayRetry, random, closed, onNoneLeft, requestedDelayMs };
   }
 
   /** Rethrows the last error, with an outcome that reflects all attempts. */

@@ -132,7 +132,8 @@ export class RpcClient implements AsyncDisposable {
     const defaultSender = createSender(codecs);
     this.#createSettings = (serviceCodec) => {
       const sender = serviceCodec === undefined ? defaultSender : createSender(preferredCodecs(serviceCodec, codecs));
-      const shared = { ...settings, sender, health: this.#servers, onNoServer: this.#servers.restoreAll };
+      const { closed } = this.#endpoint;
+      const shared = { ...settings, sender, closed, health: this.#servers, onNoServer: this.#servers.restoreAll };
       const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
       return { middleware, timeoutMs, codecs, warnOnce: settings.warnOnce, send: this.#servers.withDiagnostics(send) };
     };

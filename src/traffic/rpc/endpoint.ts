@@ -34,6 +34,9 @@ const endpoints = /* @__PURE__ */ sharedWeakMap<Transport, Endpoint>('endpoint.e
 /** The RPC state of one transport, for incoming and outgoing calls. One server and any number of clients share it. */
 export class Endpoint {
   readonly requests: ChannelRequests;
+  readonly #closing = new AbortController();
+  /** Aborts when the endpoint closes. */
+  readonly closed = this.#closing.signal;
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #clients = new Set<Client>();
@@ -103,6 +106,7 @@ export class Endpoint {
     if (this.#clients.size > 0 || this.#server !== null) return;
     if (endpoints.get(this.#transport) === this) endpoints.delete(this.#transport);
     this.#streams?.stop();
+    this.#closing.abort();
     await this.requests.close();
   }
 

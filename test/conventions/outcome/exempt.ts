@@ -1,21 +1,21 @@
 /** The public calls that have no row, by reason. Names are separated by white space. */
 export const EXEMPT: Readonly<Record<string, string>> = {
   'only reads or waits': `
-    Agent.ready Aggregate.load App.ready AppliedLog.reached AsyncPrimaryBackupNode.drained
+    Agent.ready Aggregate.load App.ready AsyncPrimaryBackupNode.drained
     AsyncPrimaryBackupNode.ready BalancedFetch.ready Cache.fetch ChannelDriver.taken ClusterCalls.clusterStatus
     Collection.loaded CommitNode.outcome CommitOperator.report CoordinationStore.get CoordinationStore.list
     CoordinationStore.previous CoordinationStore.untilGone Coordinator.result DnsEndpoints.next
     Election.leader
     EncryptedJournal.keysInUse EncryptedJournal.read EncryptedJournal.readCheckpoint ExpressRateLimitStore.get
-    FileJournal.read FileJournal.readCheckpoint Fleet.status FleetCache.fetch FleetCache.ready
+    FileJournal.read FileJournal.readCheckpoint Fleet.status FleetCache.fetch FleetCache.ready Heartbeats.ready
     GossipTransport.identify Group.deadLetters Group.status Group.untilCaughtUp Group.waitFor GroupMember.ready
-    GrpcClient.ready HalfMessages.failing HalfMessages.status Interruptible.wait Job.children Jobs.queues Journal.read
+    GrpcClient.ready HalfMessages.failing HalfMessages.status Job.children Jobs.queues Journal.read
     Journal.readCheckpoint KubernetesEndpoints.next LeaderLogNode.drained LeaderLogNode.read LeaderLogNode.ready
     LeaseElection.leader LeaseMutex.holder MemberRegistry.list MemoryJournal.read MemoryJournal.readCheckpoint
     MemoryProjection.untilCaughtUp MemoryProjection.waitFor MergeReplica.ready MultiPaxosNode.read
-    MultiPaxosNode.ready Mutex.holder Notifications.about Notifications.failing Notifications.status OpenCalls.drained
-    Outbox.failing Outbox.status PartChecks.ready PaxosNode.learn PaxosNode.ready PendingReads.reached
-    PendingReads.read PortTransport.connected PrimaryBackupNode.ready Projection.current Projection.status
+    MultiPaxosNode.ready Mutex.holder Notifications.about Notifications.failing Notifications.status
+    Outbox.failing Outbox.status PartChecks.ready PaxosNode.learn PaxosNode.ready
+    PortTransport.connected PrimaryBackupNode.ready Projection.current Projection.status
     Projection.untilReady Projection.waitFor Queue.counts Queue.get Queue.health Queue.list Queue.result
     Queue.schedules Queue.whyWaiting RegisterNode.read RegisterNode.ready Registry.list Relay.idle Replica.applied
     Replica.ready ReplicaRouter.read ReplicaRouter.readOn RunningReverseProxy.ready RpcClient.ready Settings.get
@@ -23,7 +23,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     StreamTransport.connected Streams.streams Task.gather Tasks.failed Tasks.get TransactionOperator.count
     TransactionOperator.get TransactionOperator.list TransactionTable.count TransactionTable.get TransactionTable.list
     TransactionTable.overdueNames TransactionTable.woken WaitingQueue.wait XaBranches.prepared XaBranches.settled
-    backOff capacity checkSeed inspectFileJournal listAt load optimalStrategy pendingCheckpoint readKeyFile
+    backOff capacity checkSeed inspectFileJournal listAt load optimalStrategy readKeyFile
     drained sleepInBackground storeStatus`,
   'a tool for tests': `
     ConformanceCase.run DatabaseTestApp.runOn HistoryRecorder.record RecordingTransport.close TestApp.close
@@ -83,7 +83,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
   "calls the user's function at most once and passes its error on, like the row of `CircuitBreaker.run` or `QueueLock.run`": `
     AdaptiveThrottle.run Bulkhead.run ConcurrencyLimiter.run Degradation.run DividedRateLimiter.run LeakyQueue.run
     LeaseMutex.run Policy.run RateLimiter.run ReplicaRouter.writeOn RequestScheduler.run SessionReplica.run
-    SharedRateLimiter.run openCall withAnySignal`,
+    SharedRateLimiter.run`,
   'runs until it is stopped; the tests of signals cover the calls that it interrupts': `
     Election.run LeaseElection.run Projection.run Tasks.work backUpRegularly followEndpoints`,
   'a step of a saga, whose errors go to the coordinator; see the rows of `Coordinator.run`': `
@@ -99,8 +99,8 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     MemberRegistry.register Membership.setMetadataEntry RequestScheduler.acquire ServiceRegistration.drain
     ServiceRegistration.update`,
   'only calls a method that has a row': `
-    AppliedLog.propose AsyncPrimaryBackupNode.promote AsyncPrimaryBackupNode.propose CommitOperator.settle Fleet.abort
-    LeaderRoute.propose PendingRequests.ask PendingRequests.change PrimaryBackupNode.propose Proposals.propose
+    AsyncPrimaryBackupNode.promote AsyncPrimaryBackupNode.propose CommitOperator.settle Fleet.abort
+    LeaderRoute.propose PrimaryBackupNode.propose Proposals.propose
     Registration.drain Replica.ask StateClient.ask`,
   'one request; each error after it is sent has the outcome `unknown`, or is a refusal of the request': `
     AgentClient.abort AsyncPrimaryBackupNode.transferLeadership ClusterCalls.transferLeadership
@@ -109,7 +109,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
   'one atomic write to a journal; the crash tests of the journal cover a failure at each step': `
     AsyncPrimaryBackupNode.snapshot EncryptedJournal.append EncryptedJournal.checkpoint FileJournal.append
     FileJournal.checkpoint Journal.append Journal.checkpoint LeaderLogNode.snapshot MemoryJournal.append
-    MemoryJournal.checkpoint MultiPaxosNode.snapshot SnapshotTaking.take appendRecords checkpoint`,
+    MemoryJournal.checkpoint MultiPaxosNode.snapshot checkpoint`,
   'prepares files that nothing uses until its last step': `
     Agent.fetch AgentClient.deploy BackupCall.backUp Fleet.deploy backupFileJournal seedNewCluster`,
   'needs several servers or sockets; it tracks its writes with `asOneCall`, like the row of `XaBranches.settle`': `
@@ -125,6 +125,6 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     connectRedisJobs connectRedisStreams connectStore connectStreams connectZooKeeper openAgent openApp openConfig
     openEtcdServer openFileJournal openGossipTransport openGrpcServer openInspection openJobs openJobsReplica
     openJournalBackup openMember openMemberOn openMembership openMemoryProjection openMergeReplica openReplica
-    openReplicaOn openReplicaRouter openSession openShards openSnapshot openStore openStoreReplica openStoreReplicaOn
+    openReplicaOn openReplicaRouter openSession openShards openStore openStoreReplica openStoreReplicaOn
     openStreams openStreamsReplica openTcpTransport openUdpTransport openWebSocketTransport`,
 };

@@ -107,7 +107,7 @@ export const EXEMPT_GETTERS: Readonly<Record<string, string>> = {
     MultiPaxosMachine PaxosMachine RegisterMachine create createMultiPaxos createFastPaxos createPaxos twoPhaseCommit
     paxosCommit threePhaseCommit threePhaseCommitThatMaySplit`,
   'a building block for custom nodes, engines and policies, which its owner does not expose': `
-    ChannelDriver OpenCalls resolveLogNodeOptions SnapshotTaking NumberMap Lru Sieve WTinyLfu gcra slidingCounter
+    ChannelDriver Lru Sieve WTinyLfu gcra slidingCounter
     slidingLog LeaderRoute.propose withSessions.apply storeGroups memorySegmentFiles DecisionTable replicatedDecisions
     replicatedTransactions MemoryTransactionStore TransactionTable positionsOf counter.reader OutgoingCall`,
   'it returns views of a buffer, as documented': `ByteReader ByteWriter .encodeShared`,
@@ -135,18 +135,18 @@ export const EXEMPT_GETTERS: Readonly<Record<string, string>> = {
 
 /** The generic exports that have no row in `values.test.ts`, by reason. */
 export const EXEMPT_GENERICS: Readonly<Record<string, string>> = {
-  'a collection that holds references, as a Map does': `EventQueue LinkedMap NumberMap Cache Secret secret`,
+  'a collection that holds references, as a Map does': `EventQueue Cache Secret secret`,
   'it has a test in values-edits.test.ts': `Hints`,
   'a pure function, or a wrapper that passes a value on within one call': `
-    checkKey addEffect checkFunction checkList checkOptions checkRecord withAnySignal checkSchema dottedValues
-    mergeDotted writeDotted openCall resultOf gather readRepair sloppyQuorum pickExcept retrying hedged Fallback
+    dottedValues
+    mergeDotted writeDotted resultOf gather readRepair sloppyQuorum pickExcept retrying hedged Fallback
     WaitingQueue wrap WrappedPolicy fake authentication groupByContent connectionOf openReplicaRouter upcasting expiresAt`,
   'the type parameter is the context of a pick, which is not kept': `
     ConsistentHashing NginxIpHash Layer HealthGate OutlierEjection Backups PreferLocal PriorityLevels SlowStart
     TwoLevels SessionTable CookieSessions ConnectionLimits`,
   'the type parameter is the source of metrics or events': `logEvents raftMetrics counter gauge histogram collector`,
   'a building block for custom nodes, which passes on its owner’s values': `
-    BaseMachine AppliedLog ChannelDriver Driver OpenCalls Proposals resolveLogNodeOptions PendingRequests LeaderRoute`,
+    BaseMachine ChannelDriver Driver Proposals LeaderRoute`,
   'commands are bytes, and the result comes from the local state machine; see the row of withSessions': `
     RaftNode ZabNode MultiPaxosNode PrimaryBackupNode AsyncPrimaryBackupNode`,
   'it runs the code of another row': `

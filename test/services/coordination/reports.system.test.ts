@@ -168,10 +168,8 @@ it('a registration reports `not-found` each time its key is deleted', async () =
   expect(codes).toEqual(['not-found', 'not-found']);
 });
 
-it('a non-function `onError` causes an immediate warning', async () => {
-  const warnings = catchWarnings();
-  await createStore(new Owners().client(), { onError: 5 as never }).close();
-  expect(warnings).toMatchObject([{ code: 'invalid-option' }]);
+it('a non-function `onError` is refused at once', () => {
+  expect(() => createStore(new Owners().client(), { onError: 5 as never })).toThrow('onError is 5');
 });
 
 describe('task error reporting', () => {

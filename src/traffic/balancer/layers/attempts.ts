@@ -12,7 +12,15 @@ import { afterEffects, hadNoEffect } from '../../../base/core/outcome.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { warnOnce } from '../../../base/core/report.ts';
 import { checkClock } from '../../../base/core/system.ts';
-import { backOffMs, checkSignal, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.ts';
+import {
+  holdProcessUntil,
+  sleepInBackground,
+  withAnySignal,
+  backOffMs,
+  checkSignal,
+  recordLastError,
+  type BackOff,
+} from '../../../base/waiting/index.ts';
 import { ReturnedFailure } from '../../resilience/http-answers.ts';
 import { RetryBudget } from '../../resilience/retry-budget.ts';
 import { isNotYet, isOutOfTime, isOwnFault } from '../../resilience/verdict.ts';
@@ -191,6 +199,8 @@ export interface RetryPlan<T> extends BackOff {
   readonly onNoneLeft?: () => void;
   /** Returns the delay that the servers have requested. It is added to the next backoff. */
   readonly requestedDelayMs?: () => number;
+  /** Aborts once `send` refuses every attempt, so that a backoff would only delay that error. */
+  readonly closed?: AbortSignal | undefined;
 }
 
 /**
@@ -306,7 +316,12 @@ export class AttemptTracker<Context> {
     if (plan.backoffMs === 0 || isSearching) return true;
     const ms = (plan.requestedDelayMs?.() ?? 0) + backOffMs(plan, ++this.#backoffCount, plan.random);
     if (ms >= this.remainingMs) return false;
-    await sleep(this.rules.clock, ms, this.rules.signal);
+    const { clock, signal } = this.rules;
+    await holdProcessUntil(
+      clock,
+      withAnySignal([signal, plan.closed], (any) => sleepInBackground(clock, ms, any)),
+    );
+    signal?.throwIfAborted();
     return this.remainingMs > 0;
   }
 

@@ -145,6 +145,7 @@ export class HeartbeatGroup {
   }
 
   #changed(): void {
+    if (this.#awaited.size === 0) this.#cancelAnswerWait?.();
     this.#wasComplete ||= this.#watched.size > 0 && this.#isKnown;
     this.#sources.changed();
     this.#follower.wake();
