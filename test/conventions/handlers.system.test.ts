@@ -269,10 +269,10 @@ describe('a handler that returns without doing its work', () => {
     ['consumers', 'stream s'],
     ['tasks', 'tasks t'],
     ['RabbitMQ', 'queue q'],
-  ])('reports and retries an attempt that returns a failed `Response` (%s)', async (name, owner) => {
+  ])('fails its attempt if it returns a failed `Response` (%s)', async (name, owner) => {
     const { events } = await start(name, async () => new Response('', { status: 503 }));
     await advance(1000);
     expect(reports).toContainEqual(expect.stringMatching(`${owner} .*status 503`));
-    expect(events).toContain('a1');
+    if (name !== 'schedules') expect(events).toContain('a1'); // a schedule does not retry by default
   });
 });

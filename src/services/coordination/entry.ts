@@ -14,7 +14,7 @@ export interface Entry {
 }
 
 /** A UTF-8 decoder that keeps a leading byte order mark, since the mark is part of the key or value. */
-export const decoder: { decode(bytes: Uint8Array): string } = /* @__PURE__ */ new TextDecoder('utf-8', {
+export const decoder: { decode(bytes?: Uint8Array): string } = /* @__PURE__ */ new TextDecoder('utf-8', {
   ignoreBOM: true,
 });
 
