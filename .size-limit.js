@@ -8,8 +8,8 @@ import { entries, optionalPackages } from './scripts/entries.js';
  * @type {Record<string, number>}
  */
 const budgets = {
-  './core': 11_000,
-  './balancer': 22_000,
+  './core': 9_400,
+  './balancer': 23_200,
   './resilience': 38_500,
   './merge': 16_500,
   './raft/core': 17_600,
@@ -18,12 +18,12 @@ const budgets = {
 
 /** Small primitives, each imported alone: minified but not compressed, in bytes. */
 const singleBudgets = [
-  { name: 'RoundRobin', from: ['.', './balancer'], bytes: 6_000 },
-  { name: 'HashRing', from: ['.', './hashing'], bytes: 18_100 },
-  { name: 'LogisticPhi', from: ['.', './detector'], bytes: 6_700 },
-  { name: 'Retry', from: ['./resilience'], bytes: 14_300 },
-  { name: 'CircuitBreaker', from: ['./resilience'], bytes: 13_500 },
-  { name: 'hmacSigner', from: ['./balancer/node'], bytes: 3_100 },
+  { name: 'RoundRobin', from: ['.', './balancer'], bytes: 5_500 },
+  { name: 'HashRing', from: ['.', './hashing'], bytes: 17_200 },
+  { name: 'LogisticPhi', from: ['.', './detector'], bytes: 5_600 },
+  { name: 'Retry', from: ['./resilience'], bytes: 18_200 },
+  { name: 'CircuitBreaker', from: ['./resilience'], bytes: 17_400 },
+  { name: 'hmacSigner', from: ['./balancer/node'], bytes: 2_300 },
 ];
 
 /**

@@ -85,7 +85,10 @@ async function trialBuild({ esbuild, initialOptions }) {
   const shared = files.filter(({ entryPoint }) => entryPoint === undefined);
   const kept = await Promise.all(shared.map(({ text }) => keptBytesOf(esbuild, text)));
   for (const [at, { path, text, bytes, inputs, imports, imported }] of shared.entries()) {
-    const modules = Object.keys(inputs).map((input) => resolve(input));
+    // A module that only re-exports has no code. An entry that imported it would reach everything behind it.
+    const modules = Object.entries(inputs).flatMap(([input, { bytesInOutput }]) =>
+      bytesInOutput > 0 ? resolve(input) : [],
+    );
     const external = imported.filter((name) => !byPath.has(name));
     // A bundler keeps each package that a chunk imports. The chunk of esbuild's own helpers has no modules to import.
     const staysAlone = external.some((name) => !name.startsWith('node:')) || modules.length === 0;

@@ -54,6 +54,7 @@ export class JumpHash extends LaidOut {
     this.#gaps.clear();
   }
 
+  /** Adds a node. @throws InvalidOptionError if its name would make most keys move, or its weight is not 1 */
   override add(node: string, weight = 1): void {
     if (!this.weightsByNode.has(node)) {
       checkNode([node, weight]);
@@ -69,6 +70,7 @@ export class JumpHash extends LaidOut {
     this.#gaps.delete(node);
   }
 
+  /** Removes a node, and returns whether it was there. Unless it is the last, most keys move. */
   override remove(node: string): boolean {
     if (!super.remove(node)) return false;
     if (node === this.#lastPlaced) this.#lastPlaced = this.#neighboursOf(node)[0] ?? '';

@@ -16,7 +16,9 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
     this.#random = checkFunction('random', random);
   }
 
+  /** {@inheritDoc Balancer.pick} */
   pick(context: unknown, view?: PickView): Lease;
+  /** Chooses a server for a request. @throws NoNodeError when all servers are down or have weight 0 */
   pick(): Lease;
   pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();

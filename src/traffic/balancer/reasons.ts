@@ -28,7 +28,7 @@ export const MAINTENANCE = 64;
  * The user has called `setAvailable(node, false)` on this very balancer, and only the user can undo that. Inner
  * balancers see it as `MAINTENANCE`.
  */
-export const STOPPED = 128;
+const STOPPED = 128;
 /** The `AgentWeights` of this very balancer reports the server as down. Inner balancers see it as `DOWN`. */
 export const AGENT_DOWN = 256;
 /** The `AgentWeights` of this very balancer has stopped the server. Inner balancers see it as `MAINTENANCE`. */

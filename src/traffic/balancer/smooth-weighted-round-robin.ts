@@ -26,7 +26,9 @@ export class SmoothWeightedRoundRobin extends UncountedMembers {
     this.addAll(nodes);
   }
 
+  /** {@inheritDoc Balancer.pick} */
   pick(context: unknown, view?: PickView): Lease;
+  /** Chooses a server for a request. @throws NoNodeError when all servers are down or have weight 0 */
   pick(): Lease;
   pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();
