@@ -57,11 +57,7 @@ export class LeastOutstanding extends Members<IndexedMember> {
     const active = this.active();
     let member = active[this.#findLeastLoaded()]!;
     if (!canPick(member, view)) member = this.#leastLoadedOf(this.candidates(active, view));
-    if (this.#sums !== undefined) {
-      const turn = view === undefined ? active[this.#nextTurn(this.#sums)] : undefined;
-      const scheduled = turn?.reasons === 0 ? turn : pickByCredit(this.candidates(active, view));
-      if (!isBusier(scheduled, member)) member = scheduled;
-    }
+    if (this.#sums !== undefined) member = this.#byWeight(active, view, this.#sums, member);
     this.#next = member.place + 1 === active.length ? 0 : member.place + 1;
     this.#lastPickedOrder = member.order;
     return member.lease();
@@ -88,6 +84,18 @@ export class LeastOutstanding extends Members<IndexedMember> {
       tree[leafCount + index] = loadOf(member);
     });
     for (let i = leafCount - 1; i > 0; i--) tree[i] = Math.min(tree[2 * i]!, tree[2 * i + 1]!);
+  }
+
+  /** The server whose turn it is by weight, unless it has more than its share of the open requests. */
+  #byWeight(
+    active: readonly IndexedMember[],
+    view: PickView | undefined,
+    sums: Float64Array,
+    leastLoaded: IndexedMember,
+  ): IndexedMember {
+    const turn = view === undefined ? active[this.#nextTurn(sums)] : undefined;
+    const scheduled = turn?.reasons === 0 ? turn : pickByCredit(this.candidates(active, view));
+    return isBusier(scheduled, leastLoaded) ? leastLoaded : scheduled;
   }
 
   /** The index of the server whose turn it is by weight. */

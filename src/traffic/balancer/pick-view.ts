@@ -7,7 +7,10 @@ import { EJECTED, EXCLUDED, setReasons } from './reasons.ts';
 
 /** Picks a server with a view, from any balancer. */
 export function pickWithView<Context>(balancer: Balancer<Context>, context: Context, view?: PickView): Lease {
-  if (view === undefined) return balancer.pick(context);
+  return view === undefined ? balancer.pick(context) : pickRestricted(balancer, context, view);
+}
+
+function pickRestricted<Context>(balancer: Balancer<Context>, context: Context, view: PickView): Lease {
   if (takesViews(balancer)) {
     const lease = balancer.pick(context, view);
     if (!view.excluded.has(lease.node)) return lease;

@@ -1,5 +1,5 @@
 import { checkOptions } from '../../base/core/options.ts';
-import { canPick, pickByCredit } from './candidates.ts';
+import { canPick } from './candidates.ts';
 import { NoNodeError, type Lease, type NodesLike, type PickView } from './balancer.ts';
 import { checkFunction, drawRandom } from './checks.ts';
 import { hasEqualWeights, indexAfter, UncountedMembers, type Member } from './members.ts';
@@ -31,6 +31,7 @@ export class RoundRobin extends UncountedMembers {
   #lastOrder = -1;
   #next = 0;
   #hasEqualWeights = true;
+  #sharePerWeight = 1;
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: RoundRobinOptions = {}) {
@@ -46,26 +47,44 @@ export class RoundRobin extends UncountedMembers {
   pick(): Lease;
   pick(_context?: unknown, view?: PickView): Lease {
     const active = this.active();
-    const member = this.#hasEqualWeights ? this.#rotate(active, view) : pickByCredit(this.candidates(active, view));
-    this.#lastOrder = member.order;
-    return member.lease();
-  }
-
-  #rotate(active: readonly Member[], view: PickView | undefined): Member {
+    if (!this.#hasEqualWeights) return this.#lease(this.#takeTurn(active, view));
     let index = this.#next;
     while (!canPick(active[index]!, view)) {
       index = (index + 1) % active.length;
       if (index === this.#next) throw new NoNodeError(this.size);
     }
     this.#next = index + 1 === active.length ? 0 : index + 1;
-    return active[index]!;
+    return this.#lease(active[index]!);
+  }
+
+  #lease(member: Member): Lease {
+    this.#lastOrder = member.order;
+    return member.lease();
+  }
+
+  /** Smooth weighted round robin. Credits are fractions of the total weight, so they outlast a change of scale. */
+  #takeTurn(active: readonly Member[], view: PickView | undefined): Member {
+    const scale = this.#sharePerWeight;
+    let best: Member | undefined;
+    let most = -Infinity;
+    let total = 0;
+    for (const member of active) {
+      if (!canPick(member, view)) continue;
+      const share = member.weight * scale;
+      total += share;
+      if ((member.credit += share) > most) most = (best = member).credit;
+    }
+    if (best === undefined) throw new NoNodeError(this.size);
+    best.credit -= total;
+    return best;
   }
 
   /** Finds where to continue the rotation after the server list has changed. @internal */
   protected override changed(active: readonly Member[]): void {
     this.#hasEqualWeights = hasEqualWeights(active);
+    this.#sharePerWeight = 1 / active.reduce((sum, { weight }) => sum + weight, 0);
     const start = this.#lastOrder === -1 && this.#random ? drawRandom(this.#random) : 0;
     if (this.#hasEqualWeights) this.#next = Math.floor(start * active.length) || indexAfter(active, this.#lastOrder);
-    else for (let skipped = 1; skipped <= start * MAX_SKIPPED; skipped++) pickByCredit(active);
+    else for (let skipped = 1; skipped <= start * MAX_SKIPPED; skipped++) this.#takeTurn(active, undefined);
   }
 }
