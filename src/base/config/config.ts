@@ -261,7 +261,8 @@ function checkSource(source: ConfigSource): ConfigSource {
  * - After a name in capitals, `:-` and `:+` are the shell's: `${WORKERS:-1}` gives 1. After any other name, they are
  *   rejected before a number. Write `${offset:1}` for one, and `${offset:--1}` for minus one.
  * - A name in capitals is a variable, unless a setting is spelled the same. So `${PORT}` is not the setting `port`.
- * - In a file, `$DB_HOST` is rejected if that variable is set, or if it is the whole value and has an underscore.
+ * - In a file, `$NAME` is rejected if that variable is set, or if it is in capitals and has an underscore or is the
+ *   whole value.
  *   Write `${DB_HOST}` for the variable, and `${$}DB_HOST` for the text. `$$` stays two characters, except before `{`.
  * - A misspelled name in a discriminated union is only listed as ignored, since it may belong to another branch.
  *

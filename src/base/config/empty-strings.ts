@@ -11,14 +11,15 @@ import { createReplacer, isGroup, pathKey, valueAt, type Path } from './tree.ts'
 
 /**
  * Finds the empty strings that the schema rejects, replaces with a fallback, or turns into a number or boolean as
- * `z.coerce` does. Once there are none, finds the optional groups that hold nothing but empty strings.
+ * `z.coerce` does. Once there are none, finds the optional groups that only empty variables have defined. A group
+ * that a file has written stays, so that a missing secret cannot turn a feature off.
  *
  * @param removed - the paths that earlier calls have found
  */
 export async function findUnset(
   schema: StandardSchema,
   names: SchemaNames,
-  { input, result }: CoercedResult<unknown>,
+  { input, result, layers }: CoercedResult<unknown> & { readonly layers: readonly ConfigLayer[] },
   removed: readonly Path[],
 ): Promise<Path[]> {
   const emptyStrings = stringsIn(input, []).flatMap(([path, text]) =>
@@ -43,15 +44,13 @@ export async function findUnset(
   }
   if (unset.length > 0) return unset;
 
-  // A group that was written as `{}` is no empty variable, and stays.
-  const rejectedGroups = rejected
-    .flatMap(prefixesOf)
-    .filter((path) => Object.keys(valueAt(input, path) ?? {}).length > 0);
-  const groups = new Map([...removed.flatMap(prefixesOf), ...rejectedGroups].map((path) => [pathKey(path), path]));
+  const groups = new Map([...removed, ...rejected].flatMap(prefixesOf).map((path) => [pathKey(path), path]));
   const earlier = new Set(rejected.map(pathKey));
   for (const path of groups.values()) {
     const [parent, group] = [valueAt(input, path.slice(0, -1)), valueAt(input, path)];
-    if (!isGroup(parent) || !isGroup(group) || !isEmpty(group)) continue;
+    const isWritten = ({ values, variableOf }: ConfigLayer): boolean =>
+      valueAt(values, path) !== undefined && (variableOf === undefined || !isEmpty(valueAt(values, path)));
+    if (!isGroup(parent) || !isGroup(group) || layers.some(isWritten)) continue;
     const others = Object.fromEntries(Object.entries(parent).filter(([name]) => name !== path.at(-1)));
     const issues = await issuesWith(path.slice(0, -1), others);
     // The group is optional if its absence causes no new issue. A schema that throws gives an empty list.
@@ -62,7 +61,7 @@ export async function findUnset(
 }
 
 function isEmpty(value: unknown): boolean {
-  if (Array.isArray(value) || isGroup(value)) return Object.values(value).every(isEmpty);
+  if (isGroup(value)) return Object.values(value).every(isEmpty);
   return typeof value === 'string' && value.trim() === '';
 }
 

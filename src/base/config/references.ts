@@ -19,8 +19,8 @@ const AMBIGUOUS_NUMBER = /^(?!0$)\d+(?:[.:]\d+)?$/;
 const SIGN_HINT = 'write ${name:5} for a default of five, or ${name:--5} for minus five';
 /** Matches a name after a `$`, as a shell reads it. It leaves out `$_`, since shells always set that variable. */
 const BARE_NAME = /(?<=\$)(?:[a-z]\w*|_\w+)/gi;
-/** Matches a name such as `DB_PASSWORD`, which is plainly a variable even if it is not set. */
-const SNAKE_CASE_NAME = /^[A-Z][A-Z\d]*_[A-Z\d_]+$/;
+/** Matches what is plainly a variable even if it is not set: `$TOKEN` as a whole value, or `$DB_USER` in one. */
+const PLAIN_VARIABLE = /^\$[A-Z][A-Z\d_]*$|(?<![\w$])\$[A-Z][A-Z\d]*_[A-Z\d_]+\b/;
 const BARE_NAME_PROBLEM =
   'has a $ before the name of a variable; write ${NAME} for its value, or ${$}NAME for the text';
 
@@ -156,11 +156,8 @@ export class ReferenceResolver {
     this.#stack.push(origin);
     // Some tools expand `$NAME` and others do not. Unless the variable exists, it is text, as in a password.
     const bareNames = origin.layer?.isFile === true && !isLiteral ? (text.match(BARE_NAME) ?? []) : [];
-    const isAmbiguous = bareNames.some(
-      (name) =>
-        this.#originOf(name)?.layer?.variables?.[name] !== undefined ||
-        (text === `$${name}` && SNAKE_CASE_NAME.test(name)),
-    );
+    const isSet = (name: string): boolean => this.#originOf(name)?.layer?.variables?.[name] !== undefined;
+    const isAmbiguous = bareNames.length > 0 && (PLAIN_VARIABLE.test(text) || bareNames.some(isSet));
     const resolved = isAmbiguous ? this.#fail(path, BARE_NAME_PROBLEM) : this.#expand(text, path);
     this.#stack.pop();
     return resolved;

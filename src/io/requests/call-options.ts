@@ -8,7 +8,7 @@ export interface CallOptions {
 }
 
 /**
- * Warns about unknown options. Class instances are not checked: a handler may pass its whole request context as the
+ * Checks the option names. Class instances are not checked: a handler may pass its whole request context as the
  * options, just to forward its `signal`.
  */
 export function checkCallOptions(

@@ -113,7 +113,8 @@ const MAX_REMOVED = 10_000;
  *
  * Poll the agents yourself every few seconds. Give the servers to this object, with `followEndpoints(agents, source)` or
  * `replaceNodes`. A weight that is set on the balancer instead, as an HTTP pool does, becomes the configured weight, and
- * the server's next report applies to it.
+ * the server's next report applies to it. Pass the outermost layer: inside `SlowStart`, a weight of the ramp would be
+ * taken for the configured one.
  */
 export class AgentWeights {
   readonly #balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>;

@@ -17,13 +17,16 @@ export function canPick(member: Member, view: PickView | undefined): boolean {
 /**
  * Picks one of the candidates by smooth weighted round robin. Strategies with a schedule use it for retries, and when the
  * scheduled server is full. It keeps separate state (`credit`), so these picks do not disturb the main schedule.
+ * It skips the servers that the request may not use, and returns the first if that leaves none.
  */
-export function pickByCredit<M extends Member>(candidates: readonly M[]): M {
+export function pickByCredit<M extends Member>(members: readonly M[], view?: PickView): M {
   let total = 0;
-  for (const { weight } of candidates) total += weight;
-  let best = candidates[0]!;
-  for (const member of candidates) if ((member.credit += member.weight / total) > best.credit) best = member;
-  best.credit--;
+  for (const member of members) if (canPick(member, view)) total += member.weight;
+  let best = members[0]!;
+  let most = -Infinity;
+  for (const member of members)
+    if (canPick(member, view) && (member.credit += member.weight / total) > most) most = (best = member).credit;
+  if (total > 0) best.credit--;
   return best;
 }
 

@@ -1,5 +1,5 @@
 import { checkOptions } from '../../base/core/options.ts';
-import { canPick } from './candidates.ts';
+import { pickByCredit, canPick } from './candidates.ts';
 import { NoNodeError, type Lease, type NodesLike, type PickView } from './balancer.ts';
 import { checkFunction, drawRandom } from './checks.ts';
 import { hasEqualWeights, indexAfter, UncountedMembers, type Member } from './members.ts';
@@ -31,7 +31,6 @@ export class RoundRobin extends UncountedMembers {
   #lastOrder = -1;
   #next = 0;
   #hasEqualWeights = true;
-  #sharePerWeight = 1;
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: RoundRobinOptions = {}) {
@@ -62,29 +61,17 @@ export class RoundRobin extends UncountedMembers {
     return member.lease();
   }
 
-  /** Smooth weighted round robin. Credits are fractions of the total weight, so they outlast a change of scale. */
   #takeTurn(active: readonly Member[], view: PickView | undefined): Member {
-    const scale = this.#sharePerWeight;
-    let best: Member | undefined;
-    let most = -Infinity;
-    let total = 0;
-    for (const member of active) {
-      if (!canPick(member, view)) continue;
-      const share = member.weight * scale;
-      total += share;
-      if ((member.credit += share) > most) most = (best = member).credit;
-    }
-    if (best === undefined) throw new NoNodeError(this.size);
-    best.credit -= total;
-    return best;
+    const member = pickByCredit(active, view);
+    if (canPick(member, view)) return member;
+    throw new NoNodeError(this.size);
   }
 
   /** Finds where to continue the rotation after the server list has changed. @internal */
   protected override changed(active: readonly Member[]): void {
     this.#hasEqualWeights = hasEqualWeights(active);
-    this.#sharePerWeight = 1 / active.reduce((sum, { weight }) => sum + weight, 0);
     const start = this.#lastOrder === -1 && this.#random ? drawRandom(this.#random) : 0;
     if (this.#hasEqualWeights) this.#next = Math.floor(start * active.length) || indexAfter(active, this.#lastOrder);
-    else for (let skipped = 1; skipped <= start * MAX_SKIPPED; skipped++) this.#takeTurn(active, undefined);
+    else for (let skipped = 1; skipped <= start * MAX_SKIPPED; skipped++) pickByCredit(active);
   }
 }

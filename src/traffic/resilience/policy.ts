@@ -65,7 +65,7 @@ export interface WaitOptions {
 /** Marks options that `wrap` has already validated, so that the inner policies skip the check. */
 export class CheckedOptions {}
 
-/** Returns a call's signal, and warns about unknown options. @throws the signal's reason if it has already aborted */
+/** Returns a call's signal, and checks the option names. @throws the signal's reason if it has already aborted */
 export function signalOf(options: CallOptions | undefined): AbortSignal | undefined {
   if (options === undefined) return undefined;
   if (options.constructor !== CheckedOptions) checkOptionKeys('run', options, 'signal priority key');

@@ -172,11 +172,11 @@ describe.each<[string, (text: string) => ConfigSource]>([
     await expect(read(source(a), shell)).rejects.toThrow('write ${NAME} for its value, or ${$}NAME for the text');
   });
 
-  it('is rejected if the whole value is a name such as $DB_PASSWORD, even if that is not set', async () => {
-    await expect(read(source('$DB_PASSWORD'), shell)).rejects.toThrow('write ${NAME} for its value');
+  it.each(['$TOKEN', 'pg://$DB_USER@db'])('is rejected in %s, even if the variable is not set', async (a) => {
+    await expect(read(source(a), shell)).rejects.toThrow('write ${NAME} for its value');
   });
 
-  it.each(['echo $NOT_SET', 'pa$WORD', 'pa$$w0rd', '$SETTING', '$2b$10$N9qo8uLOickgx2ZMRZoMye.IjZAgcfl7p92'])(
+  it.each(['pa$WORD', 'pa$NOT_SET', '$Setting', '$2b$10$N9qo8uLOickgx2ZMRZoMye.IjZAgcfl7p92'])(
     'is kept in %s, without a warning',
     async (a) => {
       expect(await read(source(a), shell)).toEqual({ value: { a }, warnings: [] });
@@ -190,6 +190,11 @@ describe.each<[string, (text: string) => ConfigSource]>([
   it('is accepted in a setting that a later source overrides', async () => {
     expect((await read(source('$SET'), defaults({ a: 1 }), shell)).value).toEqual({ a: 1 });
   });
+});
+
+it.each(['pa$$word', 'pa\\$word'])('%s in a .env file is kept, with a warning that other tools differ', async (a) => {
+  const { value, warnings } = await read(file(write('.env', `A=${a}`)), shell);
+  expect([value, warnings.length]).toEqual([{ a }, 1]);
 });
 
 it('a password from a variable or a custom source may contain the name of a variable after a $', async () => {

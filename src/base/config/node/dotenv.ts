@@ -50,7 +50,8 @@ export function templateOf({ text, isLiteral }: DotenvVariable): string {
 
 /** Converts a variable of the file at `path` to its definition, with its problem and warning, if any. */
 export function definitionOf(variable: DotenvVariable, path: string): Definition {
-  const { name, text, line, isLiteral, endsAtHash } = variable;
+  const { name, line, isLiteral, endsAtHash } = variable;
+  const warning = ambiguityWarning(variable);
   return {
     template: templateOf(variable),
     line,
@@ -58,11 +59,19 @@ export function definitionOf(variable: DotenvVariable, path: string): Definition
     problem: endsAtHash
       ? `a # cuts the value of ${name} in line ${line}; put the value in quotes to keep it, or a space before a comment`
       : undefined,
-    warning:
-      isLiteral && /\$\$\{|\$\{.+\}/.test(text)
-        ? `${path}:${line}: single quotes keep \${ as it is; use double quotes, with \${NAME} for a reference or $\${ for the text \${`
-        : undefined,
+    warning: warning && `${path}:${line}: ${warning}`,
   };
+}
+
+/** A warning for a value that Compose, dotenv and Node.js read differently. */
+function ambiguityWarning({ text, isLiteral }: DotenvVariable): string | undefined {
+  if (isLiteral)
+    return /\$\$\{|\$\{.+\}/.test(text)
+      ? 'single quotes keep ${ as it is; use double quotes, with ${NAME} for a reference or $${ for the text ${'
+      : undefined;
+  return /\$\$(?!\{)|\\\$/.test(text)
+    ? '$$ and \\$ are kept as they are, but other tools read one $; put the exact value in single quotes'
+    : undefined;
 }
 
 /** Parses the value at the start of `text`. Also returns the number of characters consumed. */

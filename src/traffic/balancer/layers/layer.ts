@@ -112,9 +112,10 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   protected tell(node: string): void {
     const state = this.#servers.get(node);
     if (state === undefined) return;
+    const current = this.#weightOf(node, state);
+    if (current > 0) state.weight = current;
     const weight = state.weight * this.factor(node);
-    if (weight !== state.inner.weight && this.#weightOf(node, state) > 0)
-      this.#setInnerWeight(node, state, weight, true);
+    if (weight !== state.inner.weight && current > 0) this.#setInnerWeight(node, state, weight, true);
     state.inner.reasons = state.reasons | (this.allows(node) ? 0 : this.ownReasonBit(node));
     setReasons(this.inner, node, state.inner.reasons);
     this.onInnerUpdated?.();
