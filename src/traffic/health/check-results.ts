@@ -1,6 +1,7 @@
 import { describeValue, QuorateError } from '../../base/core/errors.ts';
 import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.ts';
 import { isError } from '../../base/core/reason.ts';
+import { failedStatusOf } from '../../base/core/response.ts';
 
 /**
  * Returns the failure that a user's check reports through its result instead of by throwing, or `null`.
@@ -11,7 +12,8 @@ export function failureFromResult(name: string, result: unknown): Error | null {
   if (isError(result)) return result;
   const { ok, healthy } = Object(result) as Readonly<Record<string, unknown>>;
   const status = responseStatusOf(result);
-  if (result !== false && ok !== false && healthy !== false && !isErrorStatus(status)) return null;
+  const hasFailedStatus = isErrorStatus(status) || failedStatusOf(result) !== undefined;
+  if (result !== false && ok !== false && healthy !== false && !hasFailedStatus) return null;
   const returned = typeof status === 'number' ? `status ${status}` : describeValue(result);
   return new QuorateError('health-check-failed', `${name} returned ${returned}`);
 }

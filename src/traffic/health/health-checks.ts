@@ -55,7 +55,7 @@ export function countResult(state: ThresholdState, success: boolean, thresholds:
 
 /**
  * Checks a server. It fails if it throws or rejects, or if its result is `false`, an `Error`, `{ ok: false }`,
- * `{ healthy: false }`, a `Response` that is not `ok`, or another HTTP response with a status from 400 up. Any other
+ * `{ healthy: false }`, an HTTP response that is not `ok`, or an object with a `status` from 400 up. Any other
  * result passes, including `undefined`.
  *
  * The signal aborts after `timeoutMs`, or when the server is removed; a later result is ignored.

@@ -63,6 +63,11 @@ describe('checkOptionKeys', () => {
     expect(() => check({ [key]: value })).toThrow(expect.objectContaining({ code: 'unknown-option', message }));
   });
 
+  it('suggests the shortest of several options that end with the key', () => {
+    const keys = 'handshakeTimeoutMs callTimeoutMs' as never;
+    expect(() => checkOptionKeys('open', { timeout: 5 }, keys)).toThrow('did you mean callTimeoutMs?');
+  });
+
   it('refuses a misspelled option even if a default has set the right one', () => {
     expect(() => check({ delayMs: 0, delay: 5 })).toThrow('did you mean delayMs?');
   });
@@ -76,6 +81,8 @@ describe('checkOptionKeys', () => {
     { userId: 'a' },
     { tag: 'a' },
     { lot: 'a' },
+    { pid: 1 },
+    { bright: true },
     { loo: 'a' },
     { concurrency: 1, concurrent: true },
     { height: undefined, logger: console },

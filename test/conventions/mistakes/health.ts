@@ -38,6 +38,7 @@ const failures = Object.entries({
   'status 404': new Response(null, { status: 404 }),
   'status 501': new Response(null, { status: 501 }),
   'statusCode 429': { statusCode: 429 },
+  'a redirect from node:http': { statusCode: 302, pipe() {} },
 });
 const passingResults = Object.entries({
   undefined,
