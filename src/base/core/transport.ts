@@ -37,8 +37,7 @@ export interface Transport extends AsyncDisposable {
 export interface ChannelOptions {
   /**
    * Encodes the messages of this channel, on transports that encode messages. Use it if a protocol has its own format
-   * for frequent messages. The UDP and message port transports ignore it with a warning, and use only their option
-   * `codecs`.
+   * for frequent messages. The UDP and message port transports refuse it: name the codec in their option `codecs`.
    *
    * @defaultValue the codec of the transport
    */
@@ -51,6 +50,8 @@ export interface ChannelOptions {
    * @defaultValue `false`: a message that fits into a datagram is sent as one
    */
   readonly stream?: boolean;
+  /** The name of another channel, whose messages this channel's messages neither overtake nor fall behind. @internal */
+  readonly orderedWith?: string;
 }
 
 /**
@@ -177,8 +178,8 @@ export interface ChannelListener {
 /** The ordering guarantee and size limits of a {@link Channel}. */
 export interface ChannelSupport {
   /**
-   * Whether messages between two nodes arrive in the order in which they were sent, as long as the nodes stay
-   * connected.
+   * Whether this channel's messages between two nodes arrive in the order in which they were sent, as long as the nodes
+   * stay connected. Messages of different channels can overtake each other.
    */
   readonly ordered: boolean;
   /** The largest encoded message, in bytes. */
@@ -271,9 +272,13 @@ export interface PeerStatus {
   /** Whether messages can flow now, as far as is known. */
   readonly connected: boolean;
   /**
-   * The protocol features that the peer announced when it last connected. Only features added since the first version
-   * of this library are listed. A newer message format is sent only to peers that list its feature. Absent until known,
-   * and on transports without a handshake.
+   * Whether the open connection is encrypted, by the option `secret` or by TLS. Absent while the peer is disconnected,
+   * and on transports other than TCP and WebSocket.
+   */
+  readonly encrypted?: boolean;
+  /**
+   * The protocol features that the peer announced when it last connected. Absent until known, and on transports without
+   * a handshake.
    */
   readonly features?: readonly string[];
   /**

@@ -14,10 +14,10 @@ import { sleepInBackground } from './sleep.ts';
 const WAITS_PER_TIMER = 32;
 
 /**
- * Waits until the messages that are now queued for a peer have left the send queue, like the `drain` event of a socket.
+ * Waits until as many bytes as are now queued for a peer have left the send queue, like the `drain` event of a socket.
  * Await it after each message of a large transfer to keep the queue short, or after `send` has found the queue full.
  *
- * All channels of a transport share the queue. Messages that are queued later do not prolong the wait. A message that
+ * The queue holds the messages of all channels. Messages that are queued later do not prolong the wait. A message that
  * has left the queue may still be lost. If nothing is queued, or the channel is your own implementation, the call waits
  * for a millisecond, so that a retry loop cannot block the event loop.
  *

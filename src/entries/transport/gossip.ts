@@ -9,6 +9,6 @@ export type { HostPort } from '../../base/core/address.ts';
 export type { Keyring, KeyStatus } from '../../io/transport/gossip/keyring.ts';
 export type { GossipTransportOptions } from '../../io/transport/gossip/options.ts';
 export type { GossipTransport } from '../../io/transport/gossip/transport.ts';
-export type { Secret } from '../../io/transport/stream/prover.ts';
+export type { Secret } from '../../io/transport/secrets.ts';
 export { openGossipTransport } from '../../io/transport/gossip.ts';
 export type { Transport } from '../../base/core/transport.ts';

@@ -7,7 +7,7 @@
  */
 export type { StreamTransport } from '../../io/transport/stream/node.ts';
 export type { StreamTransportOptions } from '../../io/transport/stream/options.ts';
-export type { Secret } from '../../io/transport/stream/prover.ts';
+export type { Secret } from '../../io/transport/secrets.ts';
 export { ConnectionRefusedError, type RefusalReason } from '../../io/transport/stream/refusal.ts';
 export type { HostPort } from '../../base/core/address.ts';
 export type { TcpTransportOptions } from '../../io/transport/tcp/options.ts';

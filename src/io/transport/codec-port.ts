@@ -1,5 +1,5 @@
 import type { Codec } from '../../base/core/codec.ts';
-import { warn, type LogOptions } from '../../base/core/report.ts';
+import { InvalidOptionError } from '../../base/core/errors.ts';
 import type { ChannelSupport } from '../../base/core/transport.ts';
 import { LocalChannel, type ChannelHost } from './port.ts';
 
@@ -38,18 +38,15 @@ export class CodecChannel extends LocalChannel {
   }
 }
 
-/** The channels for which {@link ignoreCodec} has warned. */
-const warned = /* @__PURE__ */ new WeakSet<CodecChannel>();
-
 /**
- * Ignores the `codec` option of a channel, and warns unless that codec is only an optimization (`onlySavesTime`).
- * Compatibility: some transports ignored the option in earlier releases. They must keep ignoring it, or peers on those
- * releases could not decode the messages.
+ * Checks the `codec` option of a channel on a transport that takes codecs only from its own options. A codec that is
+ * only an optimization (`onlySavesTime`) is ignored.
+ *
+ * @throws InvalidOptionError if the channel would use another codec than the caller asks for
  */
-export function ignoreCodec(channel: CodecChannel, codec: Codec | undefined, options: LogOptions): void {
-  if (warned.has(channel) || channel.ownCodec !== null || (codec ?? channel.codec) === channel.codec) return;
+export function refuseCodec(channel: CodecChannel, codec: Codec | undefined): void {
+  if (channel.ownCodec !== null || (codec ?? channel.codec) === channel.codec) return;
   if ((codec as { readonly onlySavesTime?: boolean }).onlySavesTime === true) return;
-  warned.add(channel);
-  const remedy = 'name it in the option codecs of the transport, on all nodes';
-  warn(options, 'unknown-option', `this transport ignores the option codec of channel ${channel.name}; ${remedy}`);
+  const remedy = `left out on this transport; pass it in the transport's option codecs, as ${channel.name}, on all nodes`;
+  throw new InvalidOptionError('codec', codec, remedy);
 }

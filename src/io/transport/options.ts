@@ -81,11 +81,3 @@ export function checkReports<Problem>(
     callListeners(() => log?.('debug', 'a connection failed', { reason: reasonOf(error) }));
   return { report, reportProblem: (error, isExpected) => (isExpected ? logDebug(error) : report(error)) };
 }
-
-/** {@link checkReports} for the option `onConnectionProblem`, or its former name. */
-export function checkConnectionReports(
-  options: ReportOptions & Partial<Record<'onConnectionProblem' | 'onRefused', (error: QuorateError) => void>>,
-): Reports {
-  const name = options.onConnectionProblem === undefined ? 'onRefused' : 'onConnectionProblem';
-  return checkReports(options, name, options[name]);
-}

@@ -10,6 +10,7 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       --join                  waits for a running cluster to add it
       --rejoin                rejoins under its old name after losing its directory. Harmless if the directory is intact
       --moved                 uses the --member addresses instead of the stored ones, and announces its new address
+      --no-secret             allows addresses beyond loopback without --secret-file or TLS; only on a trusted network
       --failback ID           the preferred leader, which takes over once healthy for 30 s; use the same ID everywhere
       --stateful-set SERVICE  in a pod, instead of --id and --member: its headless Service, or SERVICE:PORT
       --founders NUMBER       how many pods bootstrap the cluster; never scale below this; default 3

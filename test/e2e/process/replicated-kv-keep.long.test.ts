@@ -239,8 +239,8 @@ describe.concurrent('a cluster with certificates', () => {
     const options = { id: 'x', cluster: CLUSTER, listen: null, addresses: { [node]: address }, tls };
     let refuse: (reason: string) => void;
     const refused = new Promise<string>((resolve) => (refuse = resolve));
-    const onRefused = (error: QuorateError): void => refuse((error as ConnectionRefusedError).reason);
-    await using client = await openTcpTransport({ ...options, onRefused });
+    const onConnectionProblem = (error: QuorateError): void => refuse((error as ConnectionRefusedError).reason);
+    await using client = await openTcpTransport({ ...options, onConnectionProblem });
     return await Promise.race([client.connected(node).then(() => 'connected'), refused]);
   }
 });

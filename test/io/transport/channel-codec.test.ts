@@ -71,29 +71,24 @@ it("`RecordingTransport` passes a channel's codec to the wrapped transport", asy
 });
 
 describe.each(['UDP', 'ports'])('channel codecs over %s, where only the `codecs` option applies', (kind) => {
-  /** Opens a channel twice with this codec, and returns the logged lines. */
-  async function logged(codec: Codec, codecs: Record<string, Codec> = {}): Promise<string[]> {
-    const lines: string[] = [];
-    const log = (level: string, message: string): void => void lines.push(`${level}: ${message}`);
-    const common = { id: 'a', cluster: 'test', codecs, log };
+  async function openChannel(codec: Codec, codecs: Record<string, Codec> = {}): Promise<string> {
+    const common = { id: 'a', cluster: 'test', codecs };
     await using transport =
       kind === 'UDP'
         ? await openUdpTransport({ ...common, listen: { host: '127.0.0.1', port: 0 } })
         : openPortTransport(common);
-    transport.channel('c', { codec });
-    transport.channel('c', { codec });
-    return lines;
+    return transport.channel('c', { codec }).name;
   }
 
-  it('warns once about an ignored codec, and points to the `codecs` option', async () => {
-    expect(await logged(taggingCodec('own'))).toEqual([expect.stringMatching(/^warn: .*channel c.*codecs/)]);
+  it('refuses the codec of a channel, and points to the `codecs` option', async () => {
+    await expect(openChannel(taggingCodec('own'))).rejects.toThrow(/option codecs, as c,/);
   });
 
-  it('does not warn when `codecs` has an entry for the channel', async () => {
-    expect(await logged(taggingCodec('own'), { c: taggingCodec('own') })).toEqual([]);
+  it('accepts it when `codecs` has an entry for the channel', async () => {
+    expect(await openChannel(taggingCodec('own'), { c: taggingCodec('own') })).toBe('c');
   });
 
-  it('does not warn about a codec that is only an optimization', async () => {
-    expect(await logged(raftCodec())).toEqual([]);
+  it('accepts a codec that is only an optimization', async () => {
+    expect(await openChannel(raftCodec())).toBe('c');
   });
 });

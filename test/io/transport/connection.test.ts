@@ -8,6 +8,7 @@ class StuckStream implements ByteStream {
   readonly remote = 'x:1';
   readonly host = 'x';
   readonly certificate = null;
+  readonly isTls = false;
   listener: ByteStreamListener | null = null;
 
   begin(listener: ByteStreamListener): void {
@@ -23,7 +24,9 @@ class StuckStream implements ByteStream {
   }
 }
 
-function connect(stream: ByteStream): Connection {
+const channel = (name: string) => ({ name, number: 1, queueName: name });
+
+function connect(stream: ByteStream, maxQueuedBytes = 1000): Connection {
   const ignore = (): void => {};
   const owner: ConnectionOwner = {
     ticker: new Ticker(),
@@ -35,7 +38,7 @@ function connect(stream: ByteStream): Connection {
   };
   const limits = {
     maxFrameBytes: 1000,
-    maxQueuedBytes: 1000,
+    maxQueuedBytes,
     handshakeTimeoutMs: 1000,
     answeredTimeoutMs: 1000,
     closeGraceMs: 0,
@@ -58,16 +61,16 @@ it("a connection's send queue stays bounded when the peer keeps pinging without 
 it('a connection flushes after 32 queued messages without waiting for the next event loop turn', () => {
   const { connection, write } = openConnection();
   const writes = Array.from({ length: 40 }, () => {
-    connection.send(1, 'calls', Uint8Array.of(7));
+    connection.send(channel('calls'), Uint8Array.of(7));
     return write.mock.calls.length;
   });
   expect(writes.indexOf(1) + 1).toBe(32);
 });
 
-function openConnection() {
+function openConnection(maxQueuedBytes?: number) {
   const stream = new StuckStream();
   const write = vi.spyOn<ByteStream, 'write'>(stream, 'write');
-  const connection = connect(stream);
+  const connection = connect(stream, maxQueuedBytes);
   const names = { cluster: 'c', id: 'b', incarnation: 'i', to: 'a' };
   connection.open({ ...names, version: 1, maxFrameBytes: 1000, nonce: null, features: [] }, 0);
   onTestFinished(() => connection.destroy());
@@ -76,7 +79,7 @@ function openConnection() {
 
 it('a connection counts a write toward its queue limit until the write completes', async () => {
   const { connection, write } = openConnection();
-  const send = (bytes: number) => connection.send(1, 'c', new Uint8Array(bytes));
+  const send = (bytes: number) => connection.send(channel('c'), new Uint8Array(bytes));
   send(588); // 600 bytes with its header and the name of the channel
   await Promise.resolve();
   expect([send(396), send(395)]).toEqual(['queue-full', null]);
@@ -84,10 +87,17 @@ it('a connection counts a write toward its queue limit until the write completes
   expect([connection.queuedBytes, write.mock.calls.length]).toEqual([400, 2]);
 });
 
+it('a channel that has filled the queue leaves space for the messages of other channels', () => {
+  const { connection } = openConnection(1 << 20);
+  while (connection.send(channel('files'), new Uint8Array(1)) === null);
+  expect(connection.queuedBytes).toBeGreaterThan(900_000);
+  expect(connection.send(channel('raft'), new Uint8Array(900))).toBeNull();
+});
+
 it('a connection that is closed during a write flushes its queued data exactly once', async () => {
   const { connection, write } = openConnection();
   for (const byte of [1, 2, 3]) {
-    connection.send(1, 'c', Uint8Array.of(byte));
+    connection.send(channel('c'), Uint8Array.of(byte));
     await Promise.resolve();
   }
   void connection.close(1000);
@@ -102,7 +112,7 @@ it('a connection queues nothing before it opens or after it is destroyed', () =>
   late.destroy();
   late.ping();
   for (const connection of [early, late]) {
-    expect([connection.send(1, 'c', Uint8Array.of(1)), connection.queuedBytes]).toEqual(['unreachable', 0]);
+    expect([connection.send(channel('c'), Uint8Array.of(1)), connection.queuedBytes]).toEqual(['unreachable', 0]);
   }
 });
 
@@ -111,7 +121,7 @@ it('a connection sends a keep-alive when it has received many small messages wit
   const connection = connect(stream);
   onTestFinished(() => connection.destroy());
   const names = { cluster: 'c', id: 'b', incarnation: 'i', to: 'a' };
-  connection.open({ ...names, version: 1, maxFrameBytes: 1000, nonce: null, features: ['ping'] }, 0);
+  connection.open({ ...names, version: 1, maxFrameBytes: 1000, nonce: null, features: [] }, 0);
   stream.listener!.data(Uint8Array.of(0, 0, 0, 3, 0, 1, 99)); // names channel 1
   expect(connection.queuedBytes).toBe(0);
   for (let i = 0; i < 1000; i++) stream.listener!.data(Uint8Array.of(0, 0, 0, 2, 1, 7));
@@ -123,7 +133,7 @@ function openWithPing() {
   const connection = connect(stream);
   onTestFinished(() => connection.destroy());
   const names = { cluster: 'c', id: 'b', incarnation: 'i', to: 'a' };
-  connection.open({ ...names, version: 1, maxFrameBytes: 1000, nonce: null, features: ['ping'] }, 0);
+  connection.open({ ...names, version: 1, maxFrameBytes: 1000, nonce: null, features: [] }, 0);
   return { stream, connection, listener: stream.listener! };
 }
 
@@ -147,7 +157,7 @@ it('a connection sends no keep-alive for bytes that arrived before its last writ
   vi.spyOn(stream as ByteStream, 'write').mockImplementation((_bytes, written) => written());
   listener.data(Uint8Array.of(0, 0, 0, 3, 0, 1, 99)); // names channel 1
   for (let i = 0; i < 500; i++) listener.data(Uint8Array.of(0, 0, 0, 2, 1, 7));
-  connection.send(1, 'c', Uint8Array.of(1));
+  connection.send(channel('c'), Uint8Array.of(1));
   await Promise.resolve();
   for (let i = 0; i < 500; i++) listener.data(Uint8Array.of(0, 0, 0, 2, 1, 7));
   expect(connection.queuedBytes).toBe(0);
@@ -159,7 +169,7 @@ it.each([true, false])(
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const { connection, listener } = openWithPing();
-    connection.send(1, 'c', new Uint8Array(100));
+    connection.send(channel('c'), new Uint8Array(100));
     if (waits) connection.watchers = new Set([() => {}]);
     listener.data(Uint8Array.of(0, 0, 0, 2, 0, 0));
     await vi.advanceTimersByTimeAsync(2000);

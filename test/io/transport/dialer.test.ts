@@ -464,19 +464,61 @@ it('warns once when `maxConnections` turns clients away', async () => {
   dialerOn(wire);
   await pass(5000);
   expect(log.mock.calls.filter(([level]) => level === 'warn').map(([, message]) => message)).toEqual([
-    'b refuses connections: 1 connections are open, which is the limit; raise maxConnections',
+    'b refuses connections: 1 clients are connected, which is the limit; raise maxConnections',
   ]);
 });
 
-it.each([
-  ['notices a vanished client with `pingIncoming`', true],
-  ['keeps a frozen client without `pingIncoming`', false],
-])('a server %s', async (_name, pingIncoming) => {
+it('a peer with an address connects although clients have reached `maxConnections`', async () => {
   const wire = new VirtualWire();
-  const b = wire.node('b', { pingIntervalMs: 1000, pingIncoming });
+  const b = wire.node('b', { maxConnections: 1, addresses: { a: 'nowhere' }, log() {} });
+  for (const id of ['x', 'y', 'a']) {
+    wire.node(id, { addresses: { b: 'b' }, log() {} });
+    await pass(100);
+  }
+  expect(b.status().peers.map(({ id, connected }) => `${id} ${connected}`)).toEqual(['a true', 'x true']);
+});
+
+it('a client that `maxConnections` turns away learns why', async () => {
+  const wire = new VirtualWire();
+  wire.node('b', { maxConnections: 1, log() {} });
+  wire.node('x', { addresses: { b: 'b' } });
+  await pass(100);
+  const { a } = dialerOn(wire);
+  await pass(100);
+  expect(a.status().peers[0]!.problem).toMatchObject({ remedy: expect.stringContaining('maxConnections') });
+});
+
+it('a client replaces its own connection at `maxConnections`', async () => {
+  const wire = new VirtualWire();
+  wire.node('b', { maxConnections: 1, log() {} });
+  dialerOn(wire);
+  await pass(100);
+  wire.cut('a');
+  const restarted = wire.node('a', { addresses: { b: 'b' } }, 'elsewhere');
+  await pass(100);
+  expect(isConnected(restarted)).toBe(true);
+});
+
+it.each([
+  [1, 256],
+  [300, 300],
+])(
+  'with `maxConnections` of %i, a new connection evicts the oldest of %i handshakes',
+  async (maxConnections, count) => {
+    const wire = new VirtualWire();
+    wire.node('b', { maxConnections, log() {} });
+    for (let i = 0; i <= count; i++) wire.dial('x', 'b');
+    await pass(10);
+    expect(wire.flows.filter(({ isOver }) => isOver)).toEqual([wire.flows[0]]);
+  },
+);
+
+it('a server that pings notices a client that has vanished', async () => {
+  const wire = new VirtualWire();
+  const b = wire.node('b', { pingIntervalMs: 1000 });
   dialerOn(wire);
   await pass(100);
   wire.cut('a');
   await pass(60_000);
-  expect(isConnected(b)).toBe(!pingIncoming);
+  expect(isConnected(b)).toBe(false);
 });

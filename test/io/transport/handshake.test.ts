@@ -9,13 +9,14 @@ import {
   parseHandshakeFrame,
   STREAM_FEATURES,
 } from '../../../src/io/transport/stream/hello.ts';
-import { createProver, type Prover, type Secret } from '../../../src/io/transport/stream/prover.ts';
+import type { Secret } from '../../../src/io/transport/secrets.ts';
+import { createProver, type Prover } from '../../../src/io/transport/stream/prover.ts';
 
 const SECRET = 'correct horse battery staple';
 const codec = messagePackCodec();
 
 function self(id: string, secret?: Secret | readonly Secret[], cluster = 'test'): LocalIdentity {
-  return { id, cluster, incarnation: `run of ${id}`, maxFrameBytes: 1000, prover: createProver(secret) };
+  return { id, cluster, incarnation: `run of ${id}`, maxFrameBytes: 1000, prover: createProver(secret ?? null) };
 }
 
 /** Runs a handshake between two nodes, recording each frame in `said`. `change` may alter frames in transit. */
@@ -327,6 +328,6 @@ describe('the `secret` option', () => {
 
   it('measures the minimum length in bytes, not characters', () => {
     expect(createProver('\u00e4'.repeat(8))).not.toBeNull();
-    expect(createProver(undefined)).toBeNull();
+    expect(createProver(null)).toBeNull();
   });
 });

@@ -10,7 +10,7 @@ describe.each([
   ['a stream', parseHandshakeFrame, 'maxFrameBytes', { type: 'hello', incarnation: 'i' }],
   ['a message port', parseHello, 'maxMessageBytes', { answer: false }],
 ])('a hello on %s', (_, parse, limit, own) => {
-  const hello = { version: 1, cluster: 'test', id: 'b', to: 'a', [limit]: 100, ...own };
+  const hello = { version: 1, cluster: 'test', id: 'b', to: 'a', [limit]: 100, features: [], ...own };
 
   it('may name unknown features', () => {
     expect(() => parse(codec.encode({ ...hello, features: ['x'.repeat(256)] }))).not.toThrow();

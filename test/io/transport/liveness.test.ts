@@ -5,7 +5,7 @@ import { TICK_MS, type Ticker } from '../../../src/io/transport/stream/ticker.ts
 it('`Liveness` measures its timeout from the first unanswered message, in whole ticks', () => {
   const events: string[] = [];
   let beat = 0;
-  const liveness: Liveness = new Liveness({ add: () => {} } as unknown as Ticker, true, 6.3 * TICK_MS, {
+  const liveness: Liveness = new Liveness({ add: () => {} } as unknown as Ticker, 6.3 * TICK_MS, {
     sendKeepAlive: (isPing) => events.push(`${isPing ? 'ping' : 'pong'} ${beat}`),
     changed: () => events.push(liveness.isSilent ? `silent ${beat}` : 'back'),
     lost: () => events.push(`lost ${beat}`),
@@ -21,17 +21,11 @@ it('`Liveness` measures its timeout from the first unanswered message, in whole 
   expect(silences).toEqual(['ping 2', 'ping 2, silent 4', 'back, ping 2, silent 4', 'back, ping 2, silent 4, lost 7']);
 });
 
-it('`Liveness` does not ping a peer that does not support pings', () => {
-  const user = { sendKeepAlive: vi.fn(), changed() {}, lost() {} };
-  new Liveness({ add: () => {} } as unknown as Ticker, false, 1000, user).ping();
-  expect(user.sendKeepAlive).not.toHaveBeenCalled();
-});
-
 it('`Liveness` sends a keep-alive for data that is read after a pause of the process, before the next tick', () => {
   const now = vi.spyOn(performance, 'now');
   onTestFinished(() => now.mockRestore());
   const user = { sendKeepAlive: vi.fn(), changed() {}, lost() {} };
-  const liveness = new Liveness({ add: () => {} } as unknown as Ticker, true, 5000, user);
+  const liveness = new Liveness({ add: () => {} } as unknown as Ticker, 5000, user);
   const counts = [0, TICK_MS - 1, 1500, 1501].map((ms) => {
     now.mockReturnValue(ms);
     liveness.received(true);

@@ -6,13 +6,14 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
 import { openUdpTransport } from '../../../src/entries/transport/udp.ts';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.ts';
+import { checkGossipOptions } from '../../../src/io/transport/gossip/options.ts';
 import { trimSecret } from '../../../src/io/transport/secrets.ts';
 import { checkStreamOptions } from '../../../src/io/transport/stream/options.ts';
+import { checkTcpOptions } from '../../../src/io/transport/tcp/options.ts';
 import { checkUdpOptions } from '../../../src/io/transport/udp/options.ts';
 import { checkUrl } from '../../../src/io/transport/websocket/address.ts';
 import { checkWebSocketOptions } from '../../../src/io/transport/websocket/node/options.ts';
 import { checkPortOptions } from '../../../src/io/transport/worker/options.ts';
-import { catchWarnings } from '../../support/warnings.ts';
 
 const listen = { host: '127.0.0.1', port: 0 };
 const options = { id: 'a', cluster: 'test', listen };
@@ -86,19 +87,22 @@ it('the default `reconnectMinMs` is capped at `reconnectMaxMs`, but does not gro
 });
 
 it.each([
-  ['::', 'before', 1],
-  ['0.0.0.0', 'after', 1],
-  ['127.0.0.1', 'after', 0],
-])(
-  '`secret: undefined` on a server that binds to %s %s the transport opens causes %i warnings',
-  async (address, when, count) => {
-    const warnings = catchWarnings();
-    const server = createServer();
-    const bind = () => vi.spyOn(server, 'address').mockReturnValue({ address, family: '', port: 1 });
-    if (when === 'before') bind();
-    await (await openWebSocketTransport({ ...options, listen: { server }, secret: undefined as never })).close();
-    bind();
-    server.emit('listening');
-    expect(warnings).toHaveLength(count);
+  ['binds to all interfaces', { address: '::', family: '', port: 1 }, false],
+  ['does not listen yet', null, false],
+  ['binds to loopback', { address: '127.0.0.1', family: '', port: 1 }, true],
+  ['binds to a Unix socket', '/run/app.sock', true],
+])('`secret: undefined` on a server that %s (%j) is accepted: %s', (_name, bound, isAccepted) => {
+  const server = createServer();
+  vi.spyOn(server, 'address').mockReturnValue(bound);
+  const check = expect(() => checkWebSocketOptions({ ...options, listen: { server }, secret: undefined }));
+  (isAccepted ? check.not : check).toThrow('secret is not set');
+});
+
+it.each([checkTcpOptions, checkUdpOptions, checkGossipOptions, checkWebSocketOptions])(
+  '$name refuses an unset secret beyond loopback, but not `null` or a missing option',
+  (check) => {
+    const exposed = { ...options, listen: { host: '0.0.0.0', port: 0 } };
+    expect(() => check({ ...exposed, secret: undefined })).toThrow('secret is not set');
+    expect(() => [check({ ...exposed, secret: null }), check(exposed)]).not.toThrow();
   },
 );

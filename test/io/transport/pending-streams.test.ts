@@ -15,6 +15,7 @@ function createPendingStream() {
     remote: 'a',
     host: 'a',
     certificate: null,
+    isTls: false,
     begin: vi.fn(),
     write: vi.fn(),
     end: vi.fn(),

@@ -75,16 +75,13 @@ describe('a transport without onConnectionProblem', () => {
   });
 });
 
-it.each(['onConnectionProblem', 'onRefused'])(
-  '%s receives connection problems instead of onError and log',
-  async (name) => {
-    const [listener, onError, log] = [vi.fn(), vi.fn(), vi.fn()];
-    wire.node('b', { cluster: 'another' });
-    wire.node('a', { addresses: { b: 'b', c: 'c' }, [name]: listener, onError, log });
-    await run(3000);
-    expect([listener, onError, log].map(({ mock }) => mock.calls.length)).toEqual([2, 0, 0]);
-  },
-);
+it('onConnectionProblem receives connection problems instead of onError and log', async () => {
+  const [listener, onError, log] = [vi.fn(), vi.fn(), vi.fn()];
+  wire.node('b', { cluster: 'another' });
+  wire.node('a', { addresses: { b: 'b', c: 'c' }, onConnectionProblem: listener, onError, log });
+  await run(3000);
+  expect([listener, onError, log].map(({ mock }) => mock.calls.length)).toEqual([2, 0, 0]);
+});
 
 it('a transport counts and reports a failure to accept connections', () => {
   const [onError, full] = [vi.fn(), new Error('too many open files')];

@@ -33,7 +33,6 @@ describe('shared secret authentication', () => {
     b.channel('c').send('a', 'question');
     await Promise.all([atA.count(1), atB.count(1)]);
     const sent = Buffer.concat([...relay.passed.up, ...relay.passed.down]);
-    expect(sent.includes('question')).toBe(true);
     expect(sent.includes(secret)).toBe(false);
   });
 
@@ -168,7 +167,7 @@ it.each(['before', 'after'])(
     await spinUntil(() => verify.mock.calls.length === 2);
     if (when === 'before') await a.close();
     verdicts[1]!.resolve(true);
-    await nextTurn();
+    await (when === 'before' ? nextTurn() : a.connected('b'));
     if (when === 'after') await a.close();
     expect(a.status().peers).toMatchObject(when === 'before' ? [] : [{ id: 'b', connected: false }]);
   },

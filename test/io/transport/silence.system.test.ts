@@ -4,7 +4,6 @@ import type { StreamNode } from '../../../src/io/transport/stream/node.ts';
 import type { StreamTransportOptions } from '../../../src/io/transport/stream/options.ts';
 import { Ticker } from '../../../src/io/transport/stream/ticker.ts';
 import { budget } from '../../support/budget.ts';
-import { helloFrame } from './stream-bench.ts';
 import { VirtualWire } from './virtual-wire.ts';
 
 /** The message arrival times and peer events that a node received. */
@@ -212,57 +211,6 @@ describe('dead connection detection', () => {
     a.setAddress('b', 'alias');
     await run(10_000);
     expect(atB.notices).toEqual(['a up']);
-  });
-});
-
-describe('a connection to a legacy peer without ping support', () => {
-  let wire: VirtualWire;
-  const run = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
-  /** The chunks that the peer received, for each inbound connection. */
-  let received: Uint8Array[][];
-
-  beforeEach(() => {
-    vi.useFakeTimers();
-    wire = new VirtualWire();
-    received = [];
-    wire.listen('x', (stream) => {
-      const chunks: Uint8Array[] = [];
-      received.push(chunks);
-      stream.begin({
-        connected() {},
-        closed() {},
-        data(chunk) {
-          if (chunks.length === 0) stream.write(helloFrame(), () => {});
-          chunks.push(chunk);
-        },
-      });
-    });
-  });
-
-  afterEach(() => {
-    vi.useRealTimers();
-  });
-
-  it('sends no pings, and stays open although the peer is silent', async () => {
-    const a = wire.node('a', { addresses: { x: 'x' } });
-    const atA = listen(a);
-    sendHeartbeats(a, 'x');
-    await run(60_000);
-    expect(atA.notices).toEqual(['x up']);
-    expect(Buffer.concat(received.flat()).includes(Buffer.of(0, 0, 0, 3, 0, 0, 0))).toBe(false);
-  });
-
-  it('is dropped during a partition, and re-established after the partition heals', async () => {
-    const a = wire.node('a', { addresses: { x: 'x' } });
-    const atA = listen(a);
-    sendHeartbeats(a, 'x');
-    await run(1000);
-    wire.cut('x');
-    await run(10_000);
-    expect(atA.notices).toEqual(['x up', 'x down']);
-    wire.heal();
-    await run(1100);
-    expect(atA.notices).toEqual(['x up', 'x down', 'x up']);
   });
 });
 

@@ -139,7 +139,7 @@ function controlFrame(fields: Record<string, unknown>): Uint8Array {
 /** Builds the hello frame from node `x` to node `a`, with optional field overrides. */
 export function helloFrame(fields: Record<string, unknown> = {}): Uint8Array {
   const hello = { type: 'hello', version: 1, cluster: 'test', id: 'x', incarnation: '1', to: 'a', maxFrameBytes: 1024 };
-  return controlFrame({ ...hello, ...fields });
+  return controlFrame({ ...hello, features: [], ...fields });
 }
 
 /** Splits the received bytes into complete frames. */

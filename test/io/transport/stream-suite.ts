@@ -115,14 +115,12 @@ export function streamSuite(name: string, kind: StreamKind): void {
   describe(`${name}: peer features`, () => {
     afterEach(bench.reset);
 
-    it("lists a peer's features once connected, and none for a legacy peer", async () => {
+    it("lists a peer's features once connected", async () => {
       const a = await bench.node('a');
       const client = await bench.node('client', { listen: null, addresses: { a: a.address! } });
       expect(client.status().peers[0]).not.toHaveProperty('features');
-      (await bench.dial(a)).write(helloFrame());
-      await Promise.all([a.connected('x'), client.connected('a')]);
+      await client.connected('a');
       expect(client.status().peers[0]!.features).toEqual(expect.arrayContaining([...FEATURES]));
-      expect(a.status().peers.find(({ id }) => id === 'x')!.features).toEqual([]);
     });
   });
 
@@ -173,7 +171,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
     ];
     it.each(cases)('rejects and counts a hello with %s', async (_name, fields, reason) => {
       const errors: QuorateError[] = [];
-      const a = await bench.node('a', { onRefused: (error) => errors.push(error) });
+      const a = await bench.node('a', { onConnectionProblem: (error) => errors.push(error) });
       const bare = await bench.dial(a);
       bare.write(helloFrame(fields));
       await bare.closed;
@@ -189,7 +187,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
         cluster: 'other',
         listen: null,
         addresses: { a: a.address! },
-        onRefused: (error) => errors.push(error),
+        onConnectionProblem: (error) => errors.push(error),
       });
       await untilRefused(b, 'refused-by-peer', 2);
       expect(errors[0]!.message).toContain('the reason it gave is: cluster');
@@ -209,7 +207,8 @@ export function streamSuite(name: string, kind: StreamKind): void {
       first.write(helloFrame({ id: 'x' }));
       (await bench.dial(a, 'y')).write(helloFrame({ id: 'y' }));
       await Promise.all([a.connected('x'), a.connected('y')]);
-      const third = await bench.dial(a);
+      const third = await bench.dial(a, 'w');
+      third.write(helloFrame({ id: 'w' }));
       await third.closed;
       expect(a.status().refused).toEqual({ 'too-many-connections': 1 });
       const atA = watch(a.channel('c'));

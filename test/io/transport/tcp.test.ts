@@ -82,7 +82,7 @@ describe('openTcpTransport', () => {
       [{ codecs: new Map() as never }, 'codecs is a value of type Map; it must be a record'],
       [{ codecs: { c: {} } as never }, 'codecs.c is an object; it must be an object with the functions encode'],
       [{ codec: 'json' as never }, 'codec is "json"'],
-      [{ onRefused: 'log' as never }, 'onRefused is "log"; it must be a function'],
+      [{ onConnectionProblem: 'log' as never }, 'onConnectionProblem is "log"; it must be a function'],
       [{ onConnectionProblem: 'log' as never }, 'onConnectionProblem is "log"; it must be a function'],
       [{ silenceTimeoutMs: 999 }, 'silenceTimeoutMs is 999'],
       [

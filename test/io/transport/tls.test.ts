@@ -26,10 +26,13 @@ const bench = new StreamBench({
 });
 type Options = Partial<TcpTransportOptions>;
 
-/** Collects the errors passed to `onRefused`. */
-function collectRefusals(): { readonly errors: QuorateError[]; readonly onRefused: (error: QuorateError) => void } {
+/** Collects the errors passed to `onConnectionProblem`. */
+function collectRefusals(): {
+  readonly errors: QuorateError[];
+  readonly onConnectionProblem: (error: QuorateError) => void;
+} {
   const errors: QuorateError[] = [];
-  return { errors, onRefused: (error) => errors.push(error) };
+  return { errors, onConnectionProblem: (error) => errors.push(error) };
 }
 
 describe('a node with mutual TLS', () => {
@@ -68,8 +71,8 @@ describe('a node with mutual TLS', () => {
     ['that is missing', async () => ({}), 'it has no certificate'],
   ];
   it.each(refused)('refuses a dialer with a certificate %s', async (_name, identity, message) => {
-    const { errors, onRefused } = collectRefusals();
-    const a = await bench.node('a', { onRefused });
+    const { errors, onConnectionProblem } = collectRefusals();
+    const a = await bench.node('a', { onConnectionProblem });
     for (let round = 0; round < 2; round++) {
       const bare = await dialSecurely(a.address!, { ...(await identity()), ca: authority.pem });
       bare.write(helloFrame());
@@ -85,9 +88,9 @@ describe('a node with mutual TLS', () => {
     ['is from an untrusted authority', () => foreign.identity('a'), 'was not made by an authority in tls.ca'],
   ];
   it.each(impostors)('rejects a server whose certificate %s', async (_name, identity, message) => {
-    const { errors, onRefused } = collectRefusals();
+    const { errors, onConnectionProblem } = collectRefusals();
     const a = await bench.node('a', { tls: await identity() } as Options);
-    const b = await bench.client('b', [a], { onRefused });
+    const b = await bench.client('b', [a], { onConnectionProblem });
     await untilRefused(b, 'certificate', 2);
     expect(errors).toMatchObject([{ reason: 'certificate', message: expect.stringContaining(message) }]);
     expect(b.status().peers).toMatchObject([{ id: 'a', connected: false }]);
@@ -95,10 +98,10 @@ describe('a node with mutual TLS', () => {
   });
 
   it("rejects a server with another node's certificate before sending a hello", async () => {
-    const { errors, onRefused } = collectRefusals();
+    const { errors, onConnectionProblem } = collectRefusals();
     const c = await bench.node('c');
     const relay = await Relay.open(c.address!);
-    const b = await bench.node('b', { listen: null, addresses: { a: relay.address }, onRefused });
+    const b = await bench.node('b', { listen: null, addresses: { a: relay.address }, onConnectionProblem });
     await untilRefused(b, 'certificate', 2);
     expect(errors).toMatchObject([{ message: expect.stringContaining('its certificate names "c", not a') }]);
     const { peers, refused } = c.status();
@@ -108,10 +111,10 @@ describe('a node with mutual TLS', () => {
   });
 
   it("reports the peer's reason when its own certificate is rejected", async () => {
-    const { errors, onRefused } = collectRefusals();
+    const { errors, onConnectionProblem } = collectRefusals();
     const a = await bench.node('a');
     const b = await bench.client('b', [a], {
-      onRefused,
+      onConnectionProblem,
       tls: await authority.issue('b', { expired: true }),
     } as Options);
     await untilRefused(a, 'certificate', 2);
@@ -152,8 +155,8 @@ describe('TLS mismatches', () => {
 
   it('rejects, counts and reports a plaintext dialer on a TLS listener', async () => {
     const [ofA, ofB] = [collectRefusals(), collectRefusals()];
-    const a = await bench.node('a', { onRefused: ofA.onRefused });
-    await bench.client('b', [a], { onRefused: ofB.onRefused, tls: undefined } as never);
+    const a = await bench.node('a', { onConnectionProblem: ofA.onConnectionProblem });
+    await bench.client('b', [a], { onConnectionProblem: ofB.onConnectionProblem, tls: undefined } as never);
     await untilRefused(a, 'tls', 2);
     expect(ofA.errors).toMatchObject([{ reason: 'tls', message: expect.stringContaining('it does not use TLS') }]);
     expect(ofB.errors).toMatchObject([{ code: 'dial-failed', message: expect.stringContaining('hung up before') }]);
@@ -161,8 +164,8 @@ describe('TLS mismatches', () => {
 
   it('rejects, counts and reports a TLS dialer on a plaintext listener', async () => {
     const [ofA, ofB] = [collectRefusals(), collectRefusals()];
-    const a = await bench.node('a', { onRefused: ofA.onRefused, tls: undefined } as never);
-    const b = await bench.client('b', [a], { onRefused: ofB.onRefused });
+    const a = await bench.node('a', { onConnectionProblem: ofA.onConnectionProblem, tls: undefined } as never);
+    const b = await bench.client('b', [a], { onConnectionProblem: ofB.onConnectionProblem });
     await untilRefused(a, 'tls', 2);
     expect(ofA.errors).toMatchObject([{ reason: 'tls', message: expect.stringContaining('it speaks TLS, and') }]);
     expect(ofB.errors).toMatchObject([{ message: expect.stringContaining('a') }]);
@@ -192,17 +195,13 @@ describe('TLS handshake', () => {
   it.each([
     ['never starts', new Uint8Array(0)],
     ['stops after its first bytes', Uint8Array.of(0x16, 3, 1, 2, 0, 1)],
-  ])('applies `maxConnections` and `handshakeTimeoutMs` to a handshake that %s', async (_name, bytes) => {
-    const a = await bench.node('a', { handshakeTimeoutMs: 200, maxConnections: 1 });
+  ])('applies `handshakeTimeoutMs` to a handshake that %s', async (_name, bytes) => {
+    const a = await bench.node('a', { handshakeTimeoutMs: 200 });
     const [host, port] = a.address!.split(':');
     const bare = await wrapRawSocket(connect(Number(port), host), 'connect');
     bare.write(bytes);
-    const second = await wrapRawSocket(connect(Number(port), host), 'connect');
     await bare.closed;
-    expect(a.status().refused).toEqual({ 'too-many-connections': 1 });
-    second.write(bytes);
-    await second.closed;
-    expect(a.status().refused).toEqual({ 'too-many-connections': 1, 'handshake-timeout': 1 });
+    expect(a.status().refused).toEqual({ 'handshake-timeout': 1 });
   });
 
   it('rejects bytes that are not TLS', async () => {

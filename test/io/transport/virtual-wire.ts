@@ -28,11 +28,7 @@ export class VirtualWire {
   readonly #listening = new Map<string, (stream: ByteStream) => void>();
 
   /** Creates a node's transport on a machine. The machine's name is its address. */
-  node(
-    id: string,
-    options: Partial<StreamTransportOptions & { pingIncoming: boolean }> = {},
-    machine = id,
-  ): StreamNode {
+  node(id: string, options: Partial<StreamTransportOptions> = {}, machine = id): StreamNode {
     const connector: StreamConnector = {
       address: machine,
       checkAddress: (_option, address) => String(address),
@@ -41,7 +37,7 @@ export class VirtualWire {
       close: async () => void this.#listening.delete(machine),
     };
     const checked = checkStreamOptions({ id, cluster: 'test', ...options }, connector.checkAddress);
-    return new StreamNode({ ...checked, pingIncoming: options.pingIncoming === true }, connector);
+    return new StreamNode(checked, connector);
   }
 
   /** Starts accepting connections on a machine. */
@@ -134,6 +130,7 @@ class VirtualSocket implements ByteStream {
   readonly remote: string;
   readonly host: string;
   readonly certificate = null;
+  readonly isTls = false;
   isUnanswered = true;
   listener: ByteStreamListener | null = null;
   /** All chunks written so far. */

@@ -274,3 +274,27 @@ describe('`admit`', () => {
     });
   });
 });
+
+describe('`disconnect`', () => {
+  it('closes the connection of one page, whose redial `admit` then refuses', async () => {
+    const users = new Set(['ann', 'bob']);
+    const server = await bench.node('a', wsOptions({ admit: (_request, id) => users.has(id) }));
+    const pages = await Promise.all([...users].map((user) => openPage(user, server, user)));
+    await Promise.all(pages.map((page) => page.connected('a')));
+    users.delete('ann');
+    server.disconnect('ann');
+    expect(server.status().peers.map(({ id }) => id)).toEqual(['bob']);
+    await untilRefused(server, 'not-admitted');
+  });
+
+  it('ends a handshake that `admit` accepts afterwards', async () => {
+    const { admit, call } = manualAdmit();
+    const server = await bench.node('a', wsOptions({ admit }));
+    await openPage('ann', server, 'ann');
+    const first = await call(0);
+    server.disconnect('ann');
+    first.resolve(true);
+    await call(1);
+    expect(server.status().peers).toEqual([]);
+  });
+});

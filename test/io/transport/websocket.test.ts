@@ -165,15 +165,13 @@ describe('invalid WebSocket traffic', () => {
   });
 
   it.each(['', 'GET / HTTP/1.1\r\nHost: a\r\n'])(
-    'applies the connection limit and handshake timeout to a client that stalls after %j',
+    'applies the handshake timeout to a client that stalls after %j',
     async (text) => {
-      const a = await bench.node('a', { handshakeTimeoutMs: 200, maxConnections: 1 });
+      const a = await bench.node('a', { handshakeTimeoutMs: 200 });
       const bare = await dialTcp(a.address!);
       bare.write(Buffer.from(text));
-      const second = await dialTcp(a.address!);
-      await second.closed;
       await bare.closed;
-      expect(a.status().refused).toEqual({ 'too-many-connections': 1, 'handshake-timeout': 1 });
+      expect(a.status().refused).toEqual({ 'handshake-timeout': 1 });
     },
   );
 });
@@ -374,6 +372,7 @@ describe("WebSocket transport on a user's server", () => {
     await untilRefused(a, 'malformed');
     await (await bench.client('b', [a])).connected('a');
     const third = await bench.dial(a);
+    third.write(helloFrame());
     await third.closed;
     expect(a.status().refused).toEqual({ malformed: 1, 'too-many-connections': 1 });
     await bench.reset();

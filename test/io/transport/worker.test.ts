@@ -81,7 +81,7 @@ class RawPeer {
 
 /** Builds a hello in the original format, with optional field overrides. */
 function hello(fields: Record<string, unknown> = {}): Uint8Array {
-  const base = { version: 1, cluster: 'test', id: 'x', to: 'a', maxMessageBytes: 1 << 20, answer: false };
+  const base = { version: 1, cluster: 'test', id: 'x', to: 'a', maxMessageBytes: 1 << 20, answer: false, features: [] };
   return createPacket(PacketKind.hello, encodeHello({ ...base, ...fields } as Hello));
 }
 

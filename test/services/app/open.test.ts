@@ -5,7 +5,6 @@ import { openApp, type AppOptions } from '../../../src/entries/app.ts';
 import { counter, defineState } from '../../../src/entries/state.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import { partsOf } from '../../../src/services/app/create-app.ts';
-import { requireProtection } from '../../../src/services/app/node/cluster.ts';
 import { readAppUrl } from '../../../src/services/app/node/location.ts';
 import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
@@ -165,24 +164,12 @@ it.each<[string, object, string]>([
   ['quorate://a=HOST', { id: 'b' }, 'a member in the URL (a)'],
   ['quorate://a=HOST', { id: 'a', directory: undefined }, 'directory is undefined'],
   ['quorate://a=HOST?tls=true', { id: 'a' }, 'add ca-file'],
-  ['quorate://a=HOST', { statefulSet: { pod: 'no ordinal' } }, 'not a loopback address'],
+  ['quorate://a=HOST', { statefulSet: { pod: 'no ordinal' } }, 'statefulSet.pod'],
 ])('openApp refuses %s with options %#, and creates nothing', async (form, options, message) => {
   const directory = await temporaryDirectory();
   const url = form.replace('HOST', `127.0.0.1:${(await freePorts(1))[0]}`).replace('DIR', directory);
   await expect(openApp(url, { directory, ...options })).rejects.toThrow(message);
   expect(await readdir(directory)).toEqual([]);
-});
-
-it.each<[string, AppOptions, boolean]>([
-  ['[::1]:3', {}, true],
-  ['far.invalid:3', {}, false],
-  ['[::1]:3', { listen: { host: '0.0.0.0', port: 3 } }, false],
-  ['far.invalid:3', { secret: SECRET }, true],
-  ['far.invalid:3', { tls: { ca: 'PEM' } }, true],
-  ['far.invalid:3', { tls: { ca: 'PEM', clientCertificates: false } }, false],
-])('`requireProtection` checks a member at %s with the options %j (accepted: %s)', (c, options, isProtected) => {
-  const check = expect(() => requireProtection({ a: '127.0.0.1:1', b: 'localhost:2', c }, options));
-  (isProtected ? check.not : check).toThrow();
 });
 
 it('a cluster URL cannot have both `secret` and `secret-file`', async () => {

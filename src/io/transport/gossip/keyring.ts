@@ -1,8 +1,7 @@
 /** The encryption keys of the gossip transport, which can be rotated while the cluster runs. */
 import { createHmac } from 'node:crypto';
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
-import { trimSecret, checkSecret, checkSecrets } from '../secrets.ts';
-import type { Secret } from '../stream/prover.ts';
+import { trimSecret, checkSecret, checkSecrets, type Secret } from '../secrets.ts';
 
 /** How many keys may be accepted at once: the current key, the next key, and some that old members may still use. */
 const MAX_KEYS = 8;

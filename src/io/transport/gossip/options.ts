@@ -1,9 +1,8 @@
 import { MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.ts';
-import { warnOfUnsetSecret } from '../secrets.ts';
+import { refuseUnsetSecret, type Secret } from '../secrets.ts';
 import { checkMilliseconds } from '../stream/options.ts';
-import type { Secret } from '../stream/prover.ts';
 import { namesBytes } from '../udp/datagram.ts';
 import {
   checkUdpOptions,
@@ -23,9 +22,12 @@ export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secre
    * with the first and accepts all. See `Keyring` to rotate the secret while nodes run. A leading byte-order mark and a
    * trailing line break are ignored.
    *
+   * `undefined`, as from an unset environment variable, is refused beyond loopback; `null` means that the network is
+   * trusted.
+   *
    * @defaultValue none: anyone who can reach the port can read everything and claim to be any node
    */
-  readonly secret?: Secret | readonly Secret[];
+  readonly secret?: Secret | readonly Secret[] | null | undefined;
   /**
    * The largest encoded message, in bytes. Twice this amount may be queued for each peer.
    *
@@ -69,10 +71,10 @@ export interface CheckedGossipOptions extends Omit<CheckedOptions, 'secrets'> {
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkGossipOptions(options: GossipTransportOptions): CheckedGossipOptions {
   checkOptionKeys('openGossipTransport', options, GOSSIP_KEYS);
-  const { secret, ...others } = checkOptions('options', options, 'an object with an id and a cluster');
+  const { secret = null, ...others } = checkOptions('options', options, 'an object with an id and a cluster');
   const { secrets: _, ...udp } = checkUdpOptions(others);
-  warnOfUnsetSecret(options);
-  const keyring = secret === undefined ? null : new GossipKeyring(secret);
+  refuseUnsetSecret(options, udp.listen.host);
+  const keyring = secret === null ? null : new GossipKeyring(secret);
   const longestChannel = 'x'.repeat(MAX_CHANNEL_NAME_LENGTH);
   const minBytes = largestOverhead(udp.cluster, udp.id, longestChannel, keyring !== null) + MIN_MESSAGE_BYTES;
   return {

@@ -1,16 +1,12 @@
-import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
+import { createHmac, randomBytes } from 'node:crypto';
+import { COUNTER_BYTES, decrypt, encrypt, TAG_BYTES } from '../aes-gcm.ts';
 import { KEY_ID_BYTES, type Key, type GossipKeyring } from './keyring.ts';
 
 const SALT_BYTES = 12;
-const COUNTER_BYTES = 6;
-const NONCE_BYTES = 12;
-const TAG_BYTES = 16;
 const HEADER_BYTES = KEY_ID_BYTES + SALT_BYTES + COUNTER_BYTES;
 
 /** The size overhead of encryption, in bytes. */
 export const SEAL_BYTES = HEADER_BYTES + TAG_BYTES;
-
-const ALGORITHM = 'aes-256-gcm';
 
 /** A sender's encryption state: its unique derived key and its nonce counter. */
 interface SenderState {
@@ -50,12 +46,8 @@ export class Sealer {
     let at = prefix.length;
     at += sealed.write(sender.primaryKey.id, at, 'hex');
     at += sender.salt.copy(sealed, at);
-    at = sealed.writeUIntBE(sender.counter++, at, COUNTER_BYTES);
-    const cipher = createCipheriv(ALGORITHM, sender.key, nonceAt(sealed, at - COUNTER_BYTES));
-    cipher.setAAD(sealed.subarray(0, at));
-    sealed.set(cipher.update(bytes), at);
-    cipher.final();
-    sealed.set(cipher.getAuthTag(), at + bytes.length);
+    at = sealed.writeUIntBE(sender.counter, at, COUNTER_BYTES);
+    encrypt(sender.key, sender.counter++, bytes, sealed.subarray(at), sealed.subarray(0, at));
     return sealed;
   }
 
@@ -66,24 +58,13 @@ export class Sealer {
    */
   open(sealed: Buffer, prefixBytes: number): Buffer | null {
     const start = prefixBytes + HEADER_BYTES;
-    const end = sealed.length - TAG_BYTES;
-    if (end < start) return null;
+    if (sealed.length < start + TAG_BYTES) return null;
     const saltAt = prefixBytes + KEY_ID_BYTES;
     const key = this.#keyring.find(sealed.toString('hex', prefixBytes, saltAt));
     if (key === undefined) return null;
     const derived = derive(key, sealed.subarray(saltAt, saltAt + SALT_BYTES));
-    const decipher = createDecipheriv(ALGORITHM, derived, nonceAt(sealed, start - COUNTER_BYTES), {
-      authTagLength: TAG_BYTES,
-    });
-    decipher.setAAD(sealed.subarray(0, start));
-    decipher.setAuthTag(sealed.subarray(end));
-    const bytes = decipher.update(sealed.subarray(start, end));
-    try {
-      decipher.final();
-      return bytes;
-    } catch {
-      return null;
-    }
+    const counter = sealed.readUIntBE(start - COUNTER_BYTES, COUNTER_BYTES);
+    return decrypt(derived, counter, sealed.subarray(start), sealed.subarray(0, start));
   }
 
   #prepare(): SenderState {
@@ -98,11 +79,4 @@ export class Sealer {
 
 function derive(key: Key, salt: Uint8Array): Buffer {
   return createHmac('sha256', key.material).update(salt).digest();
-}
-
-/** Builds the nonce: the message counter, left-padded with zeros. */
-function nonceAt(sealed: Buffer, counterAt: number): Buffer {
-  const nonce = Buffer.alloc(NONCE_BYTES);
-  sealed.copy(nonce, NONCE_BYTES - COUNTER_BYTES, counterAt, counterAt + COUNTER_BYTES);
-  return nonce;
 }

@@ -16,6 +16,8 @@ export interface ByteStream {
   readonly isExclusive?: boolean;
   /** The step of a dial that is not finished, such as `the TLS handshake`. Omitted if the stream cannot tell. */
   readonly steps?: { readonly pending: string | undefined; readonly remedy: string | undefined };
+  /** Whether the stream runs over TLS. Read it only after data has arrived. */
+  readonly isTls: boolean;
   /** The peer's certificate; `null` if none was requested. Read it only after data has arrived. */
   readonly certificate: PeerCertificate | null;
   /**

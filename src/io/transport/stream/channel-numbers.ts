@@ -11,6 +11,8 @@ const MAX_NUMBER = 255;
 export class NumberedChannel extends CodecChannel {
   /** The number that {@link ChannelNumbers} last assigned to this channel. */
   number = 0;
+  /** Channels with the same queue name keep the order of their messages among each other. */
+  queueName = this.name;
 }
 
 /** A channel name announced by the peer, with the cached local channel that last listened to it. */
@@ -27,10 +29,10 @@ export class ChannelNumbers {
   readonly #channelsByNumber: (NumberedChannel | undefined)[] = [];
   #lastAssigned = 0;
 
-  /** A channel's current number. It can change when numbers are reassigned. */
-  numberOf(channel: NumberedChannel): number {
+  /** Returns the channel, with a new number if it has none or its number was reassigned. */
+  withNumber(channel: NumberedChannel): NumberedChannel {
     if (this.#channelsByNumber[channel.number] !== channel) this.#assign(channel);
-    return channel.number;
+    return channel;
   }
 
   /** Assigns the next number whose channel has no listener, or simply the next number if all have listeners. */

@@ -3,6 +3,9 @@ import { copyBytes } from '../../../base/core/bytes.ts';
 /** The bytes of the length that precedes each frame: an unsigned 32-bit number, big-endian, not counting itself. */
 export const LENGTH_BYTES = 4;
 
+/** The channel number of a control frame, such as a hello or a channel name. */
+export const CONTROL = 0;
+
 /** The maximum initial allocation for a frame that spans chunks. The buffer grows only as data actually arrives. */
 const INITIAL_BUFFER_BYTES = 1 << 17;
 

@@ -4,10 +4,12 @@
  */
 import type { NodeId } from '../../../base/core/node-id.ts';
 import type { ByteStream, CertificateNames, PeerCertificate, StreamRefusal } from './byte-stream.ts';
+import type { Cipher, SessionKeys } from './cipher.ts';
 import {
   encodeHello,
   encodeProof,
   encodeWelcome,
+  ENCRYPTION_FEATURE,
   findIncompatibility,
   isSameDomain,
   NONCE_BYTES,
@@ -34,6 +36,8 @@ export interface LocalIdentity {
   readonly maxFrameBytes: number;
   /** Creates and verifies proofs of the shared secret; `null` if this side has no secret. */
   readonly prover: Prover | null;
+  /** Encrypts connections that have a secret. Absent in browsers, which have no synchronous cipher. */
+  readonly Cipher?: new (keys: SessionKeys) => Cipher;
 }
 
 /** The result of handling a frame from the other side. */
@@ -64,7 +68,8 @@ export interface Refusal {
  * never sends a proof to a peer without the secret. Each side waits while the other computes; a frame that arrives
  * meanwhile is a protocol error.
  *
- * The handshake authenticates the peer at connection time. It does not protect later traffic.
+ * If both hellos offer encryption, everything after the welcome is encrypted. The proofs cover the offers, so nobody
+ * can remove one in transit. Previous release: it makes no offer, so connections with it stay plain.
  */
 export class Handshake {
   /**
@@ -83,6 +88,9 @@ export class Handshake {
   #localHello: Uint8Array | null = null;
   #remoteHello: Hello | null = null;
   #transcript: Transcript | null = null;
+  #offersEncryption = false;
+  #sendingKey: Uint8Array | null = null;
+  #receivingKey: Uint8Array | null = null;
 
   /**
    * @param dialed - the node that this side dialed; `null` for an incoming connection
@@ -101,6 +109,11 @@ export class Handshake {
     this.#certificate = certificate;
   }
 
+  /** The id in the peer's hello, verified or not; `null` until the hello has arrived. */
+  get remoteId(): NodeId | null {
+    return this.#remoteHello?.id ?? null;
+  }
+
   /** The first frame of the side that dialed. */
   start(dialed: NodeId): Uint8Array {
     this.#localHello = this.#hello(dialed);
@@ -111,6 +124,12 @@ export class Handshake {
   /** The frame with which the acceptor completes the handshake, after the verdict `accepted`. */
   acceptance(): Uint8Array {
     return this.#local.prover === null ? this.#hello(this.#remoteHello!.id) : encodeWelcome();
+  }
+
+  /** Creates the connection's cipher, after the verdict `accepted`; `null` unless both sides offered encryption. */
+  createCipher(): Cipher | null {
+    if (!this.#offersEncryption || !this.#remoteHello!.features.includes(ENCRYPTION_FEATURE)) return null;
+    return new this.#local.Cipher!({ sending: this.#sendingKey!, receiving: this.#receivingKey! });
   }
 
   /** Handles a frame from the peer. Returns a promise only if it must wait for a proof or `admit`. Never rejects. */
@@ -161,7 +180,8 @@ export class Handshake {
 
   async #onProof(proof: Uint8Array): Promise<Verdict> {
     const prover = this.#local.prover!;
-    if (!(await prover.verify(this.#dialedId === null ? 'dialer' : 'acceptor', this.#transcript!, proof))) {
+    this.#receivingKey = await prover.verify(this.#dialedId === null ? 'dialer' : 'acceptor', this.#transcript!, proof);
+    if (this.#receivingKey === null) {
       return this.#refuse(
         'unauthenticated',
         'its proof is wrong: it has another secret, or replays a recorded handshake',
@@ -183,15 +203,20 @@ export class Handshake {
   }
 
   async #prove(prover: Prover, role: Role, before: readonly Uint8Array[]): Promise<Verdict> {
-    return { type: 'continue', send: [...before, encodeProof(await prover.sign(role, this.#transcript!))] };
+    const { proof, key } = await prover.sign(role, this.#transcript!);
+    this.#sendingKey = key;
+    return { type: 'continue', send: [...before, encodeProof(proof)] };
   }
 
   #hello(to: NodeId): Uint8Array {
-    const { id, cluster, incarnation, maxFrameBytes, prover, domain } = this.#local;
+    const { id, cluster, incarnation, maxFrameBytes, prover, Cipher, domain } = this.#local;
     const nonce = prover === null ? null : crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
-    const [version, features] = [PROTOCOL_VERSION, STREAM_FEATURES];
+    // A dialer that has checked the peer's certificate for its id has TLS from end to end, and need not encrypt twice.
+    const hasTls = this.#dialedId !== null && this.#certificate() !== null;
+    this.#offersEncryption = prover !== null && Cipher !== undefined && !hasTls;
+    const features = this.#offersEncryption ? [...STREAM_FEATURES, ENCRYPTION_FEATURE] : STREAM_FEATURES;
     return encodeHello({
-      version,
+      version: PROTOCOL_VERSION,
       id,
       cluster,
       incarnation,

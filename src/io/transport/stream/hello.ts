@@ -9,10 +9,11 @@ import type { RefusalReason } from './refusal.ts';
 /** The version of the wire protocol, including the handshake. */
 export const PROTOCOL_VERSION = 1;
 
-/**
- * The features that this version announces. `ping`: answers pings, and sends keep-alives while receiving a large frame.
- */
+/** The features that every node announces. Previous release: it pings only a peer that lists `ping`. */
 export const STREAM_FEATURES: readonly string[] = ['ping', ...FEATURES];
+
+/** The feature of a node that has a secret and offers to encrypt this connection with it. */
+export const ENCRYPTION_FEATURE = 'encryption';
 
 /** The size limit of a handshake frame, which bounds the memory that an unidentified peer can occupy. */
 export const MAX_HELLO_BYTES = 4096;
@@ -39,9 +40,9 @@ export interface Hello {
   readonly maxFrameBytes: number;
   /** A random per-connection challenge; `null` if the sender has no secret. */
   readonly nonce: Uint8Array | null;
-  /** The sender's features. Compatibility: the first release of quorate neither sends nor reads this field. */
+  /** The sender's features. */
   readonly features: readonly string[];
-  /** The DNS domain of a pod of a StatefulSet. Other nodes send none. Compatibility: neither do versions up to 0.2. */
+  /** The DNS domain of a pod of a StatefulSet. Other nodes send none. */
   readonly domain?: string;
 }
 
@@ -96,7 +97,7 @@ export function parseHandshakeFrame(body: Uint8Array): HandshakeFrame {
 }
 
 function parseHello(fields: Record<string, unknown>): Hello {
-  const { version, cluster, id, incarnation, to, maxFrameBytes, nonce, features = [], domain } = fields;
+  const { version, cluster, id, incarnation, to, maxFrameBytes, nonce, features, domain } = fields;
   const hasValidNames =
     isPositiveInteger(version) && isLabel(cluster) && isNodeId(id) && isLabel(incarnation) && isNodeId(to);
   const hasValidNonce = nonce === undefined || isBytes(nonce, NONCE_BYTES);

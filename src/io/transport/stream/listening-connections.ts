@@ -11,7 +11,10 @@ import type { CheckedStreamOptions } from './options.ts';
 import { PeerConnections, type PeerConnectionsListener } from './peer-connections.ts';
 import { keepsCurrent, resolveDialRace, type Peer } from './peer.ts';
 import { SAME_ID } from './problem.ts';
-import { ConnectionRefusedError } from './refusal.ts';
+import type { ConnectionRefusedError } from './refusal.ts';
+
+/** How many handshakes may be unfinished at once, if `maxConnections` is lower. Refused clients keep redialing. */
+const MIN_HANDSHAKES = 256;
 
 interface Standby {
   readonly connection: Connection;
@@ -26,7 +29,8 @@ export class ListeningConnections extends PeerConnections {
   readonly #unidentified = new Set<Connection>();
   /** Incoming connections that wait for the outcome of this side's patient attempt. */
   readonly #standbys = new WeakMap<Peer, Standby>();
-  #acceptedCount = 0;
+  /** The open connections of peers that had no address when they connected. */
+  readonly #clients = new Set<Connection>();
 
   constructor(options: CheckedStreamOptions, connector: StreamConnector, listener: PeerConnectionsListener) {
     super(options, connector, listener);
@@ -40,11 +44,13 @@ export class ListeningConnections extends PeerConnections {
     );
   }
 
-  /** Adopts an authenticated connection, refuses it as a duplicate, or holds it until our own dial finishes. */
+  /** Adopts an authenticated connection, refuses it, or holds it until our own dial finishes. */
   protected override onAuthenticated(peer: Peer, connection: Connection, hello: Hello): void {
     const attempt = peer.dialer.patient;
     const isRace = attempt !== null && attempt !== connection;
-    if (peer.connection !== null && this.#keepsCurrent(peer.connection, connection, hello)) {
+    if (peer.address === null && peer.connection === null && this.#clients.size >= this.options.maxConnections) {
+      this.#refuseClient(connection);
+    } else if (peer.connection !== null && this.#keepsCurrent(peer.connection, connection, hello)) {
       refuseDuplicate(connection);
     } else if (isRace && resolveDialRace(this.options.id, peer.id, attempt.handshake.hasSentLastFrame) === 'wait') {
       this.#dropStandby(peer);
@@ -68,42 +74,43 @@ export class ListeningConnections extends PeerConnections {
     if (!standby.connection.ended && !this.isClosed) this.#adopt(peer, standby.connection, standby.hello);
   }
 
+  override ended(connection: Connection, refusal: ConnectionRefusedError | null): void {
+    this.#clients.delete(connection);
+    super.ended(connection, refusal);
+  }
+
   #accept(stream: ByteStream): void {
-    const { id, maxConnections, warnOnce } = this.options;
-    if (this.isClosed || (this.#acceptedCount >= maxConnections && !this.#evictUnidentified())) {
-      stream.destroy();
-      const detail = `${this.#acceptedCount} connections are open, which is the limit`;
-      this.report(new ConnectionRefusedError('too-many-connections', stream.remote, detail), stream.host, true);
-      const warning = `${id} refuses connections: ${detail}; raise maxConnections`;
-      if (!this.isClosed) warnOnce?.(warning, 'connection-refused', () => warning);
-      return;
-    }
-    this.#acceptedCount++;
+    if (this.isClosed) return stream.destroy();
+    if (this.#unidentified.size >= Math.max(this.options.maxConnections, MIN_HANDSHAKES)) this.#evictUnidentified();
     const connection = this.add(stream, null);
     this.#unidentified.add(connection);
-    void connection.closed.then(() => {
-      this.#acceptedCount--;
-      this.#unidentified.delete(connection);
-    });
+    void connection.closed.then(() => this.#unidentified.delete(connection));
   }
 
   /**
-   * At the connection limit, evicts the oldest connection with an unfinished handshake, and returns whether there was
-   * one. Real peers identify themselves at once, so unidentified clients can lock a peer out only by opening
-   * `maxConnections` connections while its hello is in flight.
+   * Evicts the oldest connection with an unfinished handshake. Real peers identify themselves at once, so strangers can
+   * lock a peer out only by filling all slots while its handshake is in flight.
    */
-  #evictUnidentified(): boolean {
-    const [oldest] = this.#unidentified;
-    if (oldest === undefined) return false;
+  #evictUnidentified(): void {
+    const oldest = this.#unidentified.values().next().value!;
     this.#unidentified.delete(oldest);
     oldest.refuse('too-many-connections', 'its handshake was unfinished, and a newer connection took its place');
     oldest.destroy(); // even if it was already refused and is still closing
-    return true;
+  }
+
+  /** The limit applies only once the peer is known, so that clients never take the place of a peer with an address. */
+  #refuseClient(connection: Connection): void {
+    const { id, warnOnce } = this.options;
+    const detail = `${this.#clients.size} clients are connected, which is the limit`;
+    connection.refuseAndNotify('too-many-connections', detail);
+    const warning = `${id} refuses connections: ${detail}; raise maxConnections`;
+    warnOnce?.(warning, 'connection-refused', () => warning);
   }
 
   #adopt(peer: Peer, connection: Connection, hello: Hello): void {
     this.#unidentified.delete(connection);
     if (connection.dialedId === null) connection.sendControl(connection.handshake.acceptance());
+    if (peer.address === null) this.#clients.add(connection);
     const isNewClash = this.adopt(peer, connection, hello);
     // Report two clients (peers without an address) that use the same id. A cluster node's `ready()` reports such a
     // clash between servers, but does not check clients.

@@ -32,6 +32,13 @@ export interface StreamTransport extends Transport {
    * after this call. The transport keeps redialing
    */
   connected(id: NodeId, options?: { readonly signal?: AbortSignal }): Promise<void>;
+  /**
+   * Closes the connection with a peer, and drops the messages that wait for it. The peer redials, and a WebSocket server
+   * asks `admit` again, so call this after a logout or a ban. Does nothing if the peer is not connected.
+   *
+   * @throws InvalidOptionError if the id is invalid
+   */
+  disconnect(id: NodeId): void;
 }
 
 /** A stream transport that only dials: routes messages between its channels and its peer connections. */
@@ -61,6 +68,7 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
   channel(name: string, options: ChannelOptions = {}): Channel {
     const channel = this.channels.open(name, options);
     channel.setCodecIfUnset(options.codec);
+    channel.queueName = options.orderedWith ?? channel.queueName;
     return channel;
   }
 
@@ -82,6 +90,10 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
       return undefined;
     };
     if (!isConnected()) await this.#waiters.until({ clock: systemClock, signal: options.signal }, isConnected);
+  }
+
+  disconnect(id: NodeId): void {
+    this.#connections.disconnect(checkNodeId('id', id));
   }
 
   status(): TransportStatus {
@@ -119,7 +131,7 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
     if (peer === undefined) return dropped;
     if (peer.connection !== null) {
       const body = (channel as NumberedChannel).encode(message);
-      dropped = peer.connection.send(this.#numbers.numberOf(channel as NumberedChannel), channel.name, body);
+      dropped = peer.connection.send(this.#numbers.withNumber(channel as NumberedChannel), body);
       if (dropped === null) peer.sentBytes += body.length;
     }
     if (dropped === null) peer.sent++;

@@ -83,6 +83,7 @@ export class Peer {
       id: this.id,
       address: this.address,
       connected: this.connection !== null,
+      ...(this.connection !== null && { encrypted: this.connection.isEncrypted }),
       ...(this.features !== null && { features: [...this.features] }),
       ...(problem !== null && { problem }),
       sent: this.sent,

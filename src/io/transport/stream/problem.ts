@@ -12,7 +12,7 @@ const REMEDIES: Readonly<Record<PeerProblemReason, string>> = {
   'no-answer': 'check that it runs, that its address is correct, and that no firewall blocks it',
   'unknown-host': 'correct the host name in its address',
   unreachable: 'check that it runs and that its address is correct',
-  'hung-up': 'check that it runs, that it is below its maxConnections, and that all nodes have the option tls, or none',
+  'hung-up': 'check that it runs, and that all nodes have the option tls, or none',
   'other-cluster': 'give all nodes and clients the same option cluster',
   'other-secret': 'give all nodes the same option secret',
   certificate: 'give each node a certificate for its id, signed by an authority in tls.ca of all others',
@@ -82,6 +82,7 @@ export function problemOfRefusal(
 ): PeerProblem | null {
   if ((peerReason ?? reason) === 'duplicate') return null;
   if (peerReason === 'not-admitted') return NOT_ADMITTED;
+  if (peerReason === 'too-many-connections') return TOO_MANY_CLIENTS;
   const [kind, meaning] = PROBLEMS_BY_REASON.get(peerReason ?? reason) ?? ['refused', detail];
   return problem(kind, peerReason === null ? detail : meaning);
 }
@@ -106,6 +107,12 @@ export const NOT_ADMITTED: PeerProblem = {
   reason: 'refused',
   message: 'it does not admit this node',
   remedy: 'connect with a cookie or token that is valid for this id',
+};
+
+const TOO_MANY_CLIENTS: PeerProblem = {
+  reason: 'refused',
+  message: 'it has as many clients as it accepts',
+  remedy: 'close unused clients, or raise maxConnections on that node',
 };
 
 function problem(reason: PeerProblemReason, message: string): PeerProblem {

@@ -2,7 +2,7 @@ import { QuorateError } from '../../../base/core/errors.ts';
 
 /** Why a connection was refused or abandoned. Counted in `status().refused` under this name. */
 export type RefusalReason =
-  /** A frame is invalid. */
+  /** A frame is invalid, or was changed in transit. */
   | 'malformed'
   /** A frame is empty or larger than `maxFrameBytes`. */
   | 'bad-frame-length'
@@ -35,7 +35,7 @@ export type RefusalReason =
   | 'handshake-timeout'
   /** Nothing came from the other side for `silenceTimeoutMs`, though something was sent to it. */
   | 'silent'
-  /** The limit on accepted connections is reached. */
+  /** The limit on clients, or on unfinished handshakes, is reached. */
   | 'too-many-connections'
   /** The other side refused this node. */
   | 'refused-by-peer';

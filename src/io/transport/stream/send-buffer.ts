@@ -11,10 +11,7 @@ const MAX_SPARES = 8;
 /** The buffers that connections gave up last. Reusing one is much faster than allocating one for each large write. */
 const spares: Uint8Array<ArrayBuffer>[] = [];
 
-/**
- * A growable, reusable buffer of outgoing frames. Each connection alternates between two: one fills while the other is
- * being written.
- */
+/** A growable, reusable buffer of outgoing frames. */
 export class SendBuffer {
   #bytes = new Uint8Array(INITIAL_BYTES);
   #used = 0;
@@ -24,13 +21,14 @@ export class SendBuffer {
     return this.#used;
   }
 
-  /** Appends a length-prefixed frame, copying `body`. `channel` is the channel number, or 0 for a control frame. */
-  append(channel: number, body: Uint8Array): void {
+  /** Appends a length-prefixed frame for a channel number, copying `body`. Returns the size of the frame. */
+  append(channel: number, body: Uint8Array): number {
     const length = 1 + body.length;
     const start = this.#reserve(LENGTH_BYTES + length);
     const at = writeLength(this.#bytes, start, length);
     this.#bytes[at] = channel;
     this.#bytes.set(body, at + 1);
+    return LENGTH_BYTES + length;
   }
 
   /** The buffered bytes, as a view that stays valid until {@link SendBuffer.clear}. */

@@ -1,7 +1,7 @@
 import type { HostPort } from '../../../base/core/address.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
-import { warnOfUnsetSecret } from '../secrets.ts';
+import { refuseUnsetSecret } from '../secrets.ts';
 import {
   checkStreamOptions,
   checkMilliseconds,
@@ -32,7 +32,7 @@ export interface TcpTransportOptions extends StreamTransportOptions {
   /**
    * Encrypts all connections, and identifies peers by their certificates. If one node uses TLS, all must.
    *
-   * @defaultValue none: traffic can be read and changed in transit
+   * @defaultValue none: without `secret`, traffic can be read and changed in transit
    */
   readonly tls?: TlsOptions;
 }
@@ -56,7 +56,7 @@ export function checkTcpOptions(options: TcpTransportOptions): CheckedTcpOptions
   const allowed = '{ host, port }, or null for a client that only dials';
   const where = checkOptionKeys('listen', options.listen ?? undefined, 'host port');
   const listen = options.listen === null ? null : checkListen(where, allowed);
-  warnOfUnsetSecret(options);
+  refuseUnsetSecret(options, listen?.host);
   return {
     stream,
     listen,

@@ -22,6 +22,10 @@ export class PendingStream implements ByteStream {
     socket.once('close', () => this.#end());
   }
 
+  get isTls(): boolean {
+    return this.#inner?.isTls === true;
+  }
+
   get certificate(): PeerCertificate | null {
     return this.#inner?.certificate ?? null;
   }

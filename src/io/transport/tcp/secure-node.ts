@@ -2,6 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { StreamConnector } from '../stream/byte-stream.ts';
 import { StreamNode, type StreamTransport } from '../stream/node.ts';
 import type { CheckedStreamOptions } from '../stream/options.ts';
+import { RecordCipher } from './record-cipher.ts';
 import { checkTls, type CheckedTls, type TlsOptions } from './tls-options.ts';
 
 /** A transport that supports TLS and can renew its certificates while it runs. */
@@ -29,13 +30,13 @@ export interface SecureOptions {
   readonly listen: object | null;
 }
 
-/** A stream transport that can renew its TLS certificates. */
+/** A stream transport that encrypts with its secret, and can renew its TLS certificates. */
 export class SecureNode extends StreamNode implements SecureTransport {
   readonly #options: SecureOptions;
   readonly #connector: SecureConnector;
 
   constructor(options: SecureOptions, connector: SecureConnector) {
-    super(options.stream, connector);
+    super({ ...options.stream, Cipher: RecordCipher }, connector);
     this.#options = options;
     this.#connector = connector;
   }

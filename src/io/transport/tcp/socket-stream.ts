@@ -51,6 +51,10 @@ export class SocketStream implements ByteStream {
     return this.#socket.connecting;
   }
 
+  get isTls(): boolean {
+    return this.#socket instanceof TLSSocket;
+  }
+
   get certificate(): PeerCertificate | null {
     // Cached, because on the dialing side Node.js 26.0 returns the certificate only once.
     if (this.#requiresCertificate) this.#certificate ??= peerCertificate(this.#socket as TLSSocket);

@@ -11,7 +11,7 @@ import {
   type TransportStatus,
 } from '../../../base/core/transport.ts';
 import { Channels } from '../channels.ts';
-import { ignoreCodec, type CodecChannel } from '../codec-port.ts';
+import { refuseCodec, type CodecChannel } from '../codec-port.ts';
 import { Counters } from '../counters.ts';
 import type { LocalChannel, ChannelHost } from '../port.ts';
 import type { AddressedMessage } from './datagram.ts';
@@ -54,7 +54,7 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
 
   channel(name: string, options?: ChannelOptions): Channel {
     const channel = this.channels.open(name, options);
-    ignoreCodec(channel, options?.codec, this.#options);
+    refuseCodec(channel, options?.codec);
     return channel;
   }
 

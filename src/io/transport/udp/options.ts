@@ -8,7 +8,7 @@ import { checkClusterName } from '../cluster-name.ts';
 import type { Codecs } from '../codec-port.ts';
 import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.ts';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.ts';
-import { checkSecrets, warnOfUnsetSecret } from '../secrets.ts';
+import { checkSecrets, refuseUnsetSecret, type Secret } from '../secrets.ts';
 import { checkListen } from '../tcp/address.ts';
 import { overhead } from './datagram.ts';
 
@@ -35,9 +35,12 @@ export interface UdpTransportOptions extends ReportOptions {
    * valid tag are refused. You can pass a list of up to four secrets: the node signs with the first and accepts all, so
    * you can rotate the secret node by node. A leading byte-order mark and a trailing line break are ignored.
    *
+   * Datagrams are not encrypted: use `openGossipTransport` for that. `undefined`, as from an unset environment
+   * variable, is refused beyond loopback; `null` means that the network is trusted.
+   *
    * @defaultValue none: anyone who can reach the port can claim to be any node
    */
-  readonly secret?: string | Uint8Array | readonly (string | Uint8Array)[];
+  readonly secret?: Secret | readonly Secret[] | null | undefined;
   /** Turns messages into bytes. Both sides must use the same codec. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
   /**
@@ -130,19 +133,21 @@ export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
   checkOptions('options', options, 'an object with an id and a cluster');
   const id = checkNodeId('id', options.id);
   const cluster = checkClusterName(options.cluster);
-  warnOfUnsetSecret(options);
-  const secrets = options.secret === undefined ? null : checkSecrets(options.secret);
+  const secret = options.secret ?? null;
+  const secrets = secret === null ? null : checkSecrets(secret);
   const longestChannel = 'x'.repeat(MAX_CHANNEL_NAME_LENGTH);
   const maxOverhead = largestOverhead(cluster, id, longestChannel, secrets !== null);
   const maxDatagramBytes = checkNumber('maxDatagramBytes', options.maxDatagramBytes ?? 1200, {
     min: maxOverhead + MIN_MESSAGE_BYTES,
     max: LARGEST_DATAGRAM,
   });
-  const listen = checkOptionKeys('listen', options.listen, 'host port');
+  const where = checkOptionKeys('listen', options.listen, 'host port');
+  const listen = checkListen(where, '{ host, port }; a client takes port 0');
+  refuseUnsetSecret(options, listen.host);
   return {
     id,
     cluster,
-    listen: checkListen(listen, '{ host, port }; a client takes port 0'),
+    listen,
     addresses: checkAddresses(id, options.addresses, parseAddress),
     secrets,
     ...checkCodecs(options),

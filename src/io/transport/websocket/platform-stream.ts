@@ -44,7 +44,7 @@ export function dialPlatform(WebSocket: WebSocketConstructor, url: string): Byte
 function failedStream(url: string, error: Error): ByteStream {
   const begin = (listener: ByteStreamListener): void => inMicrotask(() => listener.closed(error));
   const noop = (): void => {};
-  return { remote: url, host: url, certificate: null, begin, write: noop, end: noop, destroy: noop };
+  return { remote: url, host: url, isTls: false, certificate: null, begin, write: noop, end: noop, destroy: noop };
 }
 
 /** A WebSocket of the platform as a {@link ByteStream}. */
@@ -54,6 +54,7 @@ class PlatformStream implements ByteStream {
   /** The platform does not expose the certificate, but has checked it against the URL. */
   readonly certificate = null;
   readonly isExclusive = true;
+  readonly isTls: boolean;
   readonly #socket: PlatformWebSocket;
   #listener: ByteStreamListener | null = null;
   #stopPolling: Cancel | undefined;
@@ -62,6 +63,7 @@ class PlatformStream implements ByteStream {
     this.#socket = socket;
     this.remote = url;
     this.host = url;
+    this.isTls = url.startsWith('wss:');
     socket.binaryType = 'arraybuffer';
     socket.addEventListener('open', () => this.#listener?.connected());
     socket.addEventListener('message', ({ data }) => this.#onMessage(data));

@@ -12,7 +12,7 @@ import type {
 } from '../../../base/core/transport.ts';
 import { checkSignal, WaitingCalls } from '../../../base/waiting/index.ts';
 import { Channels } from '../channels.ts';
-import { CodecChannel, ignoreCodec } from '../codec-port.ts';
+import { CodecChannel, refuseCodec } from '../codec-port.ts';
 import { Counters } from '../counters.ts';
 import type { LocalChannel, ChannelHost } from '../port.ts';
 import type { ConnectionRefusedError } from '../stream/refusal.ts';
@@ -75,7 +75,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
 
   channel(name: string, options?: ChannelOptions): Channel {
     const channel = this.channels.open(name, options);
-    ignoreCodec(channel, options?.codec, this.#options);
+    refuseCodec(channel, options?.codec);
     return channel;
   }
 

@@ -4,7 +4,7 @@ import { checkSignal } from '../../../base/waiting/index.ts';
 import { Lifetime } from '../../../base/waiting/lifetime.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
 import type { GossipTransport } from '../../../io/transport/gossip/transport.ts';
-import type { Secret } from '../../../io/transport/stream/prover.ts';
+import type { Secret } from '../../../io/transport/secrets.ts';
 import type { QueryOptions, QueryResult } from '../broadcasts.ts';
 import { Membership, type MembershipOptions } from '../membership.ts';
 import { handleKeyQueries, noSecretError, rotateKey, type KeyRotation } from './rotate-key.ts';

@@ -50,6 +50,8 @@ const OPTION_KEYS = `name cluster seeds stopOnSignals ${MEMBERSHIP_KEYS} ${TRANS
  * keeps looking the name up, so members that started before their records appeared still form one group.
  *
  * @throws InvalidOptionError for an invalid option
+ * @throws QuorateError with code `invalid-option` if it listens beyond loopback without `secret`; pass `secret: null` on
+ *   a trusted network
  * @throws QuorateError with code `address-in-use` when another program listens at the same address,
  *   `address-unavailable` when this machine cannot listen at that address
  */
@@ -68,6 +70,7 @@ export async function openMembership(options: OpenMembershipOptions): Promise<Gr
     ...pickOptions(options, `${TRANSPORT_KEYS} onError log`),
     id: name,
     cluster,
+    secret: options.secret, // present even if unset, so that the transport refuses to listen beyond loopback without it
   });
   try {
     const { host, port } = parseAddress('address', transport.address);

@@ -9,7 +9,7 @@ import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/o
 import { asOneCall } from '../../../base/core/outcome.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
 import type { Keyring } from '../../../io/transport/gossip/keyring.ts';
-import type { Secret } from '../../../io/transport/stream/prover.ts';
+import type { Secret } from '../../../io/transport/secrets.ts';
 import { QUERY_KEYS, type QueryOptions } from '../broadcasts.ts';
 import type { Membership } from '../membership.ts';
 

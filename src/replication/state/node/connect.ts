@@ -1,3 +1,4 @@
+import { parseAddress } from '../../../base/core/address.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkOptions, checkOptionKeys, checkRecord, pickOptions } from '../../../base/core/options.ts';
 import { openClusterClientTransport, type TcpTransport } from '../../../io/transport/tcp.ts';
@@ -10,7 +11,10 @@ import { reloadingTls } from './tls-files.ts';
 /** The default cluster name of members and clients. */
 export const DEFAULT_CLUSTER = 'quorate';
 
-/** The transport options of members and clients. `secret` and `tls` must be the same on all of them. */
+/**
+ * The transport options of members and clients. `secret` and `tls` must be the same on all of them. Unless all addresses
+ * are loopback, a member needs one of the two, or `secret: null` on a trusted network.
+ */
 export interface ConnectionOptions extends Omit<
   TcpTransportOptions,
   'id' | 'cluster' | 'listen' | 'addresses' | 'incarnation'
@@ -22,7 +26,7 @@ export interface ConnectionOptions extends Omit<
 /** The options that members and clients pass on to their transport. */
 export const TRANSPORT_KEYS = `cluster keepAliveMs tls codec codecs maxFrameBytes maxQueuedBytes maxConnections
   handshakeTimeoutMs silenceTimeoutMs pingIntervalMs reconnectMinMs reconnectMaxMs closeGraceMs secret
-  onConnectionProblem onRefused onError log`;
+  onConnectionProblem onError log`;
 /** The options of `connect`, without `state`. */
 export const CONNECT_KEYS = `${TRANSPORT_KEYS} ${CLIENT_KEYS} members` as const;
 
@@ -68,4 +72,9 @@ export async function openClientTransport(options: Omit<ConnectOptions, 'state'>
   const { members, cluster = DEFAULT_CLUSTER } = options;
   const connection = { ...pickOptions(options, TRANSPORT_KEYS), cluster, listen: null, addresses: members };
   return reloadingTls(openClusterClientTransport(connection), options);
+}
+
+/** The hosts in the addresses of members. @throws InvalidOptionError */
+export function hostsOf(members: Readonly<Record<NodeId, string>>): string[] {
+  return Object.entries(members).map(([id, address]) => parseAddress(`members.${id}`, address).host);
 }

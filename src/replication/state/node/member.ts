@@ -11,7 +11,9 @@ import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journa
 import type { EncryptionOptions } from '../../../io/storage/encrypted/keyring.ts';
 import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
 import { openFileJournal } from '../../../io/storage/file/open.ts';
+import { requireProtection } from '../../../io/transport/secrets.ts';
 import { openTcpTransportInDomain, type TcpTransport } from '../../../io/transport/tcp.ts';
+import { checkListen } from '../../../io/transport/tcp/address.ts';
 import { ELECTION_TIMEOUT_MS } from '../../log/log-options.ts';
 import { RAFT_TUNING_KEYS } from '../../raft/node-options.ts';
 import { RaftNode } from '../../raft/node.ts';
@@ -30,7 +32,7 @@ import { openPod } from '../stateful-set/pod.ts';
 import type { PodSet } from '../stateful-set/set.ts';
 import { VOLUME_ID_LENGTH } from '../stateful-set/volume.ts';
 import { BackupServer } from './backup-server.ts';
-import { DEFAULT_CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.ts';
+import { DEFAULT_CLUSTER, connect, CONNECT_KEYS, hostsOf, TRANSPORT_KEYS, type ConnectionOptions } from './connect.ts';
 import { wasStartedWithoutJoin } from './forgotten-join.ts';
 import { addDiskGauge } from './disk-gauge.ts';
 import { watchHeap } from './heap.ts';
@@ -158,7 +160,8 @@ export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica
  * `snapshotEveryEntries`.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option` if an option name is misspelt
+ * @throws QuorateError with code `unknown-option` if an option name is misspelt, or `invalid-option` if an address is
+ * not loopback and neither `secret` nor `tls` is given
  * @throws QuorateError if `rejoin` is set: code `timeout` when no leader answers, `member-running` while a member with
  * this id is running
  * @throws JournalError with code `journal-mismatch` if the directory belongs to another part or group
@@ -328,7 +331,9 @@ function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions
       `${allowed}, that includes this member, ${id}. To join a running cluster, also set join`,
     );
   }
-  return { members, cluster, listen: options.listen ?? parseAddress(`members.${id}`, members[id]) };
+  const listen = checkListen(options.listen ?? parseAddress(`members.${id}`, members[id]), '{ host, port }');
+  requireProtection(options, [...hostsOf(members), listen.host]);
+  return { members, cluster, listen };
 }
 
 /**

@@ -1,8 +1,9 @@
-import { isLoopback, parseAddress } from '../../../base/core/address.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { pickOptions } from '../../../base/core/options.ts';
 import { MemoryJournal } from '../../../io/storage/memory.ts';
 import { MemoryNetwork } from '../../../io/transport/memory.ts';
+import { requireProtection } from '../../../io/transport/secrets.ts';
+import { hostsOf } from '../../../replication/state/node/connect.ts';
 import { fromFiles } from '../../../replication/state/node/tls-files.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
 import { memorySegmentFiles } from '../../stream/embedded/files.ts';
@@ -30,9 +31,11 @@ export function openClusterEngine(location: ClusterLocation, appOptions: AppOpti
     ...(cluster !== undefined && { cluster }),
     ...(tls && { tls }),
   };
-  requireProtection(members, { ...appOptions, ...options });
   if (statefulSet !== undefined) return openAppMember({ ...options, statefulSet, directory: directory! });
-  if (id === undefined) return connectAppMembers({ ...options, members });
+  if (id === undefined) {
+    requireProtection(options, hostsOf(members));
+    return connectAppMembers({ ...options, members });
+  }
   if (!Object.hasOwn(members, id))
     throw new InvalidOptionError(
       'id',
@@ -62,24 +65,5 @@ export function resolveClusterTls({ tls, tlsFiles }: ClusterLocation): AppOption
   throw new QuorateError(
     'invalid-option',
     'the URL asks for TLS without authorities; add ca-file, cert-file and key-file',
-  );
-}
-
-/**
- * Requires a secret or client certificates, unless all addresses are loopback.
- *
- * @throws QuorateError with code `invalid-option` if other machines could connect without authentication
- */
-export function requireProtection(members: ClusterLocation['members'], options: AppOptions): void {
-  const { secret, tls, listen, statefulSet } = options;
-  if (secret || (tls && tls.clientCertificates !== false)) return;
-  const hosts = Object.values(members).map((address) => parseAddress('the URL', address).host);
-  if (listen?.host !== undefined) hosts.push(listen.host);
-  const exposedHost = statefulSet === undefined ? hosts.find((host) => !isLoopback(host)) : 'the address of a pod';
-  if (exposedHost === undefined) return;
-  throw new QuorateError(
-    'invalid-option',
-    `${exposedHost} is not a loopback address, so anyone who reaches it could read and change the data; give all members and clients ` +
-      'the option secret (make one by openssl rand -base64 32), ?secret-file=FILE in the URL, or tls with client certificates',
   );
 }

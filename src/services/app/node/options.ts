@@ -25,7 +25,7 @@ export interface AppOptions<State extends AnyState = AnyState>
   readonly directory?: string | undefined;
   /**
    * The secret shared by all members and clients; at least 16 bytes. Non-loopback addresses require this option or
-   * `tls`.
+   * `tls`. Pass `null` on a trusted network.
    *
    * @defaultValue that of `?secret-file=` or `?secret=` in the URL; repeat `secret-file` to give a list
    */
@@ -62,7 +62,7 @@ export interface DatabaseAppOptions
 export const APP_KEYS = `state sagas coordinator poolSize maxBytes maxKeys segmentBytes onWarning revertTo
   timeoutMs pollMs cluster keepAliveMs tls codec codecs maxFrameBytes maxQueuedBytes maxConnections
   handshakeTimeoutMs silenceTimeoutMs pingIntervalMs reconnectMinMs reconnectMaxMs closeGraceMs secret
-  onConnectionProblem onRefused onError log callTimeoutMs maxWatches clock random newCluster
+  onConnectionProblem onError log callTimeoutMs maxWatches clock random newCluster
   snapshotEveryEntries snapshotEveryBytes electionTimeoutMs heartbeatIntervalMs leaseReads maxClockDrift
   maxApplyBytes maxPendingReads logMemoryBytes trailingEntries maxTrailingEntries stalledWriteMs seed
   maxAppendBytes maxInflightAppends maxInflightBytes maxUncommittedBytes snapshotChunkBytes preVote

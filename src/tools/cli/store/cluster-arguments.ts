@@ -19,6 +19,7 @@ const START_OPTIONS = {
   join: { type: 'boolean' },
   rejoin: { type: 'boolean' },
   moved: { type: 'boolean' },
+  'no-secret': { type: 'boolean' },
   failback: { type: 'string' },
   'max-bytes': { type: 'string' },
   'max-keys': { type: 'string' },
@@ -59,6 +60,8 @@ export interface StartCommand {
   readonly rejoin: boolean;
   /** Whether the addresses on the command line replace the stored ones. */
   readonly moved: boolean;
+  /** Whether the network is trusted, so that the member may listen beyond loopback without a secret. */
+  readonly noSecret: boolean;
   /** The id of the preferred leader. */
   readonly failback: string | null;
   readonly maxBytes: number | null;
@@ -181,6 +184,7 @@ function parseStartCommand(values: Values, environment: NodeJS.ProcessEnv): Star
     throw usageError(
       `--member must name this member too, such as --member ${id}=10.0.0.1:4100. To join a running cluster, also give --join`,
     );
+  if (values['no-secret'] && store.secretFile !== null) throw usageError('--no-secret contradicts --secret-file');
   if (rejoin && Object.keys(store.members).length === 1) throw usageError('--rejoin needs --member for the others too');
   const numberOption = (option: 'max-bytes' | 'max-keys' | 'etcd-port', max: number, min = 0): number | null =>
     values[option] === undefined ? null : parseNumberOption(`--${option}`, values[option], max, min);
@@ -201,6 +205,7 @@ function parseStartCommand(values: Values, environment: NodeJS.ProcessEnv): Star
     join,
     rejoin,
     moved,
+    noSecret: values['no-secret'] ?? false,
     failback: values.failback ?? null,
   };
   return {

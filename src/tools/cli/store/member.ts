@@ -113,6 +113,7 @@ async function open(args: StartCommand): Promise<HostedService> {
   const { members, ...connection } = await resolveConnection(store);
   const identity = { id, join, rejoin, moved };
   const options = {
+    ...(args.noSecret && { secret: null }),
     ...{ directory, ...connection },
     ...(keys !== null && { encryption: await readJournalKeys(keys) }),
     ...(listen !== null && { listen: parseAddress('--listen', listen) }),

@@ -61,7 +61,8 @@ export class Streams {
 
   /** @throws QuorateError with code `not-supported` when the transport does not keep messages in order */
   constructor(transport: Transport, clock: Clock) {
-    const channel = withLoopback(transport.channel(CHANNEL), transport.id, clock);
+    // A call's response ends its stream, so it must not overtake the items.
+    const channel = withLoopback(transport.channel(CHANNEL, { orderedWith: 'rpc' }), transport.id, clock);
     if (!channel.supports.ordered) {
       throw new QuorateError('not-supported', 'streams need a transport that keeps the order of messages, such as TCP');
     }

@@ -76,7 +76,7 @@ async function closesWhileDialing(fixture: WebSocketFixture): Promise<void> {
   const errorCodes: unknown[] = [];
   const client = await fixture.open({
     ...{ addresses, WebSocket: trackingWebSocket(fixture, sockets), reconnectMinMs: 1, reconnectMaxMs: 1 },
-    onRefused: (error) => errorCodes.push(error.code),
+    onConnectionProblem: (error) => errorCodes.push(error.code),
   });
   await fixture.control.until('it to dial', () => sockets.length >= 3);
   await client.close();

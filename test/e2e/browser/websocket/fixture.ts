@@ -46,15 +46,15 @@ export class WebSocketFixture {
     return client;
   }
 
-  /** Opens a client that is expected to be refused, and resolves with the first `onRefused` error. */
+  /** Opens a client that is expected to be refused, and resolves with the first `onConnectionProblem` error. */
   async refusal(options: Partial<WebSocketTransportOptions>): Promise<QuorateError> {
     return new Promise((resolve, reject) => {
       const cancel = systemClock.after(TIMEOUT_MS, () => reject(new Error('expected to be told of a refusal')));
-      const onRefused = (error: QuorateError): void => {
+      const onConnectionProblem = (error: QuorateError): void => {
         cancel();
         resolve(error);
       };
-      this.open({ ...options, onRefused }).catch(reject);
+      this.open({ ...options, onConnectionProblem }).catch(reject);
     });
   }
 

@@ -9,7 +9,7 @@ import { ensure, type Target } from '../target.ts';
 const SECRETS = [['number one'], ['number two', 'number one'], ['number three'], ['number one', 'number two'], []].map(
   (names) => names.map((name) => `a secret, ${name}`),
 );
-const PROVERS = SECRETS.map((secrets) => createProver(secrets.length === 0 ? undefined : secrets));
+const PROVERS = SECRETS.map((secrets) => createProver(secrets.length === 0 ? null : secrets));
 const REASONS = ['malformed', 'refused-by-peer', 'version', 'cluster', 'own-id', 'unexpected-id', 'unauthenticated'];
 
 /** The actions of a man in the middle. */

@@ -135,6 +135,7 @@ class FakeStream implements ByteStream {
   readonly remote = 'somewhere:1';
   readonly host = 'somewhere';
   readonly certificate = null;
+  readonly isTls = false;
   over = false;
   #listener: ByteStreamListener | null = null;
 

@@ -1,5 +1,5 @@
 import type { WebSocket, WebSocketServer } from 'ws';
-import { exportsOf, missingPackageError, outdatedVersionError } from '../../../../base/core/optional-package.ts';
+import { exportsOf, missingPackageError } from '../../../../base/core/optional-package.ts';
 import { MAX_MESSAGE_BYTES } from '../message.ts';
 
 /** The parts of the `ws` package that the transport uses. */
@@ -20,16 +20,8 @@ export const WS_OPTIONS = { maxPayload: MAX_MESSAGE_BYTES, perMessageDeflate: fa
  */
 export async function loadWs(): Promise<Ws> {
   try {
-    const ws = exportsOf(await import('ws'));
-    // Skip the version check on Bun, which replaces `ws` with a built-in module.
-    if (!('bun' in process.versions) && !limitsPongs(ws)) throw outdatedVersionError('ws', '8.23');
-    return ws;
+    return exportsOf(await import('ws'));
   } catch (cause) {
     throw missingPackageError('ws', 'the WebSocket transport for Node.js', cause);
   }
-}
-
-/** Whether `ws` limits queued pongs. Older versions queue them without limit. */
-function limitsPongs({ WebSocketServer }: Partial<Ws>): boolean {
-  return WebSocketServer !== undefined && 'maxPendingAutoPongs' in new WebSocketServer({ noServer: true }).options;
 }

@@ -3,14 +3,8 @@ import { Server as HttpsServer } from 'node:https';
 import type { HostPort } from '../../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
 import type { NodeId } from '../../../../base/core/node-id.ts';
-import {
-  checkBoolean,
-  checkFunction,
-  checkList,
-  checkOptionKeys,
-  checkOptions,
-} from '../../../../base/core/options.ts';
-import { hasUnsetSecret, warnOfUnsetSecret } from '../../secrets.ts';
+import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
+import { refuseUnsetSecret } from '../../secrets.ts';
 import { checkStreamOptions, checkMilliseconds, STREAM_KEYS, type CheckedStreamOptions } from '../../stream/options.ts';
 import { checkListen } from '../../tcp/address.ts';
 import { checkTls, type CheckedTls, type TlsOptions } from '../../tcp/tls-options.ts';
@@ -62,14 +56,6 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
    */
   readonly admit?: (request: IncomingMessage, id: NodeId) => boolean | Promise<boolean>;
   /**
-   * Also pings the peers that have dialed this node, every `pingIntervalMs`. The node then notices a page that has
-   * vanished behind a proxy, but also disconnects a client that is frozen for longer than `silenceTimeoutMs`, as a
-   * page is while it shows `alert()`.
-   *
-   * @defaultValue `false`
-   */
-  readonly pingIncoming?: boolean;
-  /**
    * Encrypts all connections, and identifies peers by their certificates; see {@link TlsOptions}. Addresses are then
    * `wss://...`. If you pass your own server, it uses its own certificates, and must request client certificates and
    * trust the same certificate authorities.
@@ -107,24 +93,16 @@ export interface CheckedWebSocketOptions {
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): CheckedWebSocketOptions {
   const { id, listen, tls, WebSocket } = checkOptions('options', options, 'an object with an id and a cluster');
-  checkOptionKeys(
-    'openWebSocketTransport',
-    options,
-    `${STREAM_KEYS} WebSocket listen origins admit pingIncoming tls keepAliveMs`,
-  );
+  checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket listen origins admit tls keepAliveMs`);
   const checkAddress = tls === undefined ? checkUrl : checkSecureUrl;
   if (tls !== undefined && WebSocket !== undefined) {
     throw new InvalidOptionError('WebSocket', WebSocket, 'left out when the option tls is set');
   }
-  warnOfUnsetSecret(options);
-  const { server } = Object(listen) as { readonly server?: unknown };
-  if (isServer(server) && hasUnsetSecret(options)) warnWhenListening(server, options);
+  const where = checkListenOption(listen);
+  refuseUnsetSecret(options, hostOf(where.listen));
   return {
-    stream: {
-      ...checkStreamOptions(options, checkAddress, PING_INTERVAL_MS),
-      pingIncoming: checkBoolean('pingIncoming', options.pingIncoming ?? false),
-    },
-    ...checkListenOption(listen),
+    stream: checkStreamOptions(options, checkAddress, PING_INTERVAL_MS),
+    ...where,
     origins: checkOrigins(options.origins ?? []),
     admit: options.admit === undefined ? undefined : checkFunction('admit', options.admit),
     tls: tls === undefined ? null : checkTls(id, tls, listen !== null && !('server' in listen)),
@@ -137,11 +115,11 @@ function isServer(server: unknown): server is HttpServer | HttpsServer {
   return server instanceof HttpServer || server instanceof HttpsServer;
 }
 
-/** Warns of an unset secret once the host of the user's server is known. */
-function warnWhenListening(server: HttpServer | HttpsServer, options: WebSocketNodeTransportOptions): void {
-  const bound = server.address();
-  if (bound === null) server.once('listening', () => warnWhenListening(server, options));
-  else if (typeof bound !== 'string') warnOfUnsetSecret({ ...options, listen: { host: bound.address } });
+/** The interface on which the transport listens; `undefined` for a client or a Unix socket. */
+function hostOf(listen: WebSocketListen | null): string | undefined {
+  if (listen === null || !('server' in listen)) return listen?.host;
+  const bound = listen.server.address();
+  return typeof bound === 'string' ? undefined : (bound?.address ?? 'your server');
 }
 
 /** As {@link checkUrl}, for nodes that speak TLS only. @throws InvalidOptionError */

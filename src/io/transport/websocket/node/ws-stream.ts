@@ -47,6 +47,10 @@ export class WsStream implements ByteStream {
     else this.#attachSocket(socket);
   }
 
+  get isTls(): boolean {
+    return this.#socket instanceof TLSSocket;
+  }
+
   get certificate(): PeerCertificate | null {
     return this.#certificate;
   }
