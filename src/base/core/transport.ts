@@ -52,6 +52,8 @@ export interface ChannelOptions {
   readonly stream?: boolean;
   /** The name of another channel, whose messages this channel's messages neither overtake nor fall behind. @internal */
   readonly orderedWith?: string;
+  /** Whether the protocol limits its own data in flight, so that a connection need not hold its messages back. @internal */
+  readonly hasFlowControl?: boolean;
 }
 
 /**

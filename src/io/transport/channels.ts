@@ -34,7 +34,7 @@ export class Channels<Channel extends LocalChannel> {
    * @throws InvalidOptionError
    */
   open(name: string, options?: ChannelOptions): Channel {
-    checkOptionKeys('channel', options, 'codec stream orderedWith');
+    checkOptionKeys('channel', options, 'codec stream orderedWith hasFlowControl');
     const existing = this.#activeChannels.get(name) ?? this.#idle.get(name);
     if (existing !== undefined) return existing;
     if (!isChannelName(name)) {

@@ -24,7 +24,7 @@ class StuckStream implements ByteStream {
   }
 }
 
-const channel = (name: string) => ({ name, number: 1, queueName: name });
+const channel = (name: string) => ({ name, number: 1, queueName: name, hasFlowControl: false });
 
 function connect(stream: ByteStream, maxQueuedBytes = 1000): Connection {
   const ignore = (): void => {};
@@ -56,6 +56,12 @@ it("a connection's send queue stays bounded when the peer keeps pinging without 
   }
   expect(connection.queuedBytes).toBeLessThan(10);
   connection.destroy();
+});
+
+it('a connection ends if its peer keeps asking for receipts without reading them', () => {
+  const { connection, listener } = openWithPing();
+  for (let i = 0; i < 1000; i++) listener.data(Uint8Array.of(0, 0, 0, 3, 0, 0, 1));
+  expect(connection.ended).toBe(true);
 });
 
 it('a connection flushes after 32 queued messages without waiting for the next event loop turn', () => {

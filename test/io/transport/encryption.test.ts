@@ -110,7 +110,7 @@ class End {
 
   /** Sends one byte, and returns the record that holds it. */
   async record(byte: number): Promise<Uint8Array> {
-    this.connection.send({ name: 'c', number: 1, queueName: 'c' }, Uint8Array.of(byte));
+    this.connection.send({ name: 'c', number: 1, queueName: 'c', hasFlowControl: false }, Uint8Array.of(byte));
     await spinUntil(() => this.written.length > 0);
     return this.written.pop()!;
   }
@@ -125,14 +125,15 @@ class End {
   }
 }
 
-/** Runs a handshake until both ends are open or one has ended. `change` may alter the bytes in transit. */
-async function shakeHands(change = (bytes: Uint8Array) => bytes): Promise<[End, End]> {
+/** Runs a handshake until both ends are open and idle, or one has ended. `change` may alter the bytes in transit. */
+async function shakeHands(change = (bytes: Uint8Array, _receiver: End) => bytes): Promise<[End, End]> {
   const [a, b] = [new End('a', 'b'), new End('b', null)];
   a.connection.sendHello();
   await spinUntil(() => {
-    for (const bytes of a.written.splice(0)) b.listener.data(change(bytes));
-    for (const bytes of b.written.splice(0)) a.listener.data(change(bytes));
-    return a.connection.hello !== null || a.connection.ended || b.connection.ended;
+    for (const bytes of a.written.splice(0)) b.listener.data(change(bytes, b));
+    for (const bytes of b.written.splice(0)) a.listener.data(change(bytes, a));
+    const isIdle = [a, b].every(({ connection, written }) => connection.queuedBytes + written.length === 0);
+    return (a.connection.hello !== null && isIdle) || a.connection.ended || b.connection.ended;
   });
   return [a, b];
 }
@@ -166,8 +167,12 @@ describe('an encrypted connection', () => {
   });
 
   it('accepts a plain ping that the dialer sent before the welcome reached it', async () => {
-    const [a, b] = await shakeHands();
-    b.listener.data(PING);
+    let hasPinged = false;
+    const [a, b] = await shakeHands((bytes, receiver) => {
+      if (hasPinged || receiver.connection.dialedId !== null || receiver.connection.hello === null) return bytes;
+      hasPinged = true;
+      return Buffer.concat([PING, bytes]);
+    });
     b.listener.data(await a.record(1));
     expect([b.received, b.connection.ended]).toEqual([[1], false]);
   });

@@ -4,7 +4,12 @@ import { FrameParser } from '../../../src/io/transport/stream/frame.ts';
 import { Outbox } from '../../../src/io/transport/stream/outbox.ts';
 import type { SendBuffer } from '../../../src/io/transport/stream/send-buffer.ts';
 
-const channel = (name: string, number: number, queueName = name) => ({ name, number, queueName });
+const channel = (name: string, number: number, queueName = name) => ({
+  name,
+  number,
+  queueName,
+  hasFlowControl: false,
+});
 
 /** A body of the given size that carries `tag`. */
 function body(tag: number, bytes = 4): Uint8Array {
@@ -59,5 +64,18 @@ it.each([1, 2, 3])('each queue keeps its order and names, even if channels share
   reader.read(outbox.takeAll());
   const byQueue = (messages: string[]) => Object.groupBy(messages, (message) => message[0]!);
   expect(byQueue(reader.messages)).toEqual(byQueue(sent));
-  expect([outbox.queuedBytes, outbox.isEmpty]).toEqual([0, true]);
+  expect([outbox.queuedBytes, outbox.isReady]).toEqual([0, false]);
+});
+
+it('a paused outbox writes only channels with flow control, and counts only the others', () => {
+  const [outbox, reader] = [new Outbox(), createReader()];
+  outbox.isPaused = true;
+  outbox.add(channel('files', 1), body(0, 1000));
+  expect(outbox.isReady).toBe(false);
+  for (const tag of [1, 2]) outbox.add({ ...channel('raft', 2), hasFlowControl: true }, body(tag, 70_000));
+  reader.write(outbox);
+  expect([reader.messages, outbox.uncontrolledBytes]).toEqual([['raft 1', 'raft 2'], 0]);
+  outbox.isPaused = false;
+  reader.write(outbox);
+  expect([reader.messages.at(-1), outbox.uncontrolledBytes]).toEqual(['files 0', 1016]);
 });

@@ -95,10 +95,10 @@ describe('shared secret authentication', () => {
     await b.connected('a');
     await b.close();
     const replayed = await bench.dial(a);
-    const [hello, ...later] = relay.passed.up;
+    const [hello, proof] = relay.passed.up;
     replayed.write(hello!);
     await spinUntil(() => controlFramesIn(replayed.received).length === 2, 'the proof of a');
-    replayed.write(Buffer.concat(later));
+    replayed.write(proof!);
     await replayed.closed;
     expect(a.status().refused).toEqual({ unauthenticated: 1 });
     expect(controlFramesIn(replayed.received)[2]).toEqual({ type: 'refused', reason: 'unauthenticated' });

@@ -13,6 +13,8 @@ export class NumberedChannel extends CodecChannel {
   number = 0;
   /** Channels with the same queue name keep the order of their messages among each other. */
   queueName = this.name;
+  /** See `ChannelOptions.hasFlowControl`. */
+  hasFlowControl = false;
 }
 
 /** A channel name announced by the peer, with the cached local channel that last listened to it. */

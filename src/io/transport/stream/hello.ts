@@ -9,8 +9,11 @@ import type { RefusalReason } from './refusal.ts';
 /** The version of the wire protocol, including the handshake. */
 export const PROTOCOL_VERSION = 1;
 
+/** The feature of a node that answers requests for receipts. Previous release: it refuses them as malformed. */
+export const RECEIPTS_FEATURE = 'receipts';
+
 /** The features that every node announces. Previous release: it pings only a peer that lists `ping`. */
-export const STREAM_FEATURES: readonly string[] = ['ping', ...FEATURES];
+export const STREAM_FEATURES: readonly string[] = ['ping', RECEIPTS_FEATURE, ...FEATURES];
 
 /** The feature of a node that has a secret and offers to encrypt this connection with it. */
 export const ENCRYPTION_FEATURE = 'encryption';

@@ -69,6 +69,7 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
     const channel = this.channels.open(name, options);
     channel.setCodecIfUnset(options.codec);
     channel.queueName = options.orderedWith ?? channel.queueName;
+    channel.hasFlowControl ||= options.hasFlowControl === true;
     return channel;
   }
 

@@ -6,12 +6,13 @@ import { SendBuffer } from './send-buffer.ts';
 const TURN_BYTES = 1 << 16;
 
 /** The channel of a message. */
-export type OutboundChannel = Pick<NumberedChannel, 'name' | 'number' | 'queueName'>;
+export type OutboundChannel = Pick<NumberedChannel, 'name' | 'number' | 'queueName' | 'hasFlowControl'>;
 
 /** One turn of a backlog. It announces its own channel names, so it can be written after any other turn. */
 interface Turn {
   readonly buffer: SendBuffer;
   readonly announced: string[];
+  readonly hasFlowControl: boolean;
 }
 
 /**
@@ -22,16 +23,21 @@ interface Turn {
 export class Outbox {
   /** The size of the waiting frames, and of those taken for a write that has not finished. */
   queuedBytes = 0;
+  /** Whether messages must wait, except on channels with their own flow control. */
+  isPaused = false;
+  /** The bytes in the last write that belong to channels without flow control. */
+  uncontrolledBytes = 0;
   #shared = new SendBuffer();
+  #sharedUncontrolledBytes = 0;
   /** Replaces `#shared` while that is being written. */
   #spare = new SendBuffer();
   /** The channel names that the peer knows once it has read `#shared`, by channel number. */
   readonly #announced: string[] = [];
   readonly #backlogs = new Map<string, Turn[]>();
 
-  /** Whether no frame waits to be taken. */
-  get isEmpty(): boolean {
-    return this.#shared.used === 0 && this.#backlogs.size === 0;
+  /** Whether a frame can be taken. */
+  get isReady(): boolean {
+    return this.#shared.used > 0 || this.#backlogs.values().some(([turn]) => this.#mayWrite(turn!));
   }
 
   /** Whether a message is large, or its channel has more than one turn waiting. */
@@ -46,8 +52,10 @@ export class Outbox {
 
   /** Queues a copy of a message, after the name of its channel if necessary. */
   add(channel: OutboundChannel, body: Uint8Array): void {
-    const isShared = this.#shared.used < TURN_BYTES && !this.#backlogs.has(channel.queueName);
-    const turn = isShared ? null : this.#lastTurn(channel.queueName);
+    const isShared =
+      this.#shared.used < TURN_BYTES && !this.#backlogs.has(channel.queueName) && this.#mayWrite(channel);
+    const turn = isShared ? null : this.#lastTurn(channel);
+    if (isShared && !channel.hasFlowControl) this.#sharedUncontrolledBytes += body.length;
     const buffer = turn?.buffer ?? this.#shared;
     const announced = turn?.announced ?? this.#announced;
     const { name, number } = channel;
@@ -60,8 +68,13 @@ export class Outbox {
   take(): SendBuffer[] {
     const buffers = this.#shared.used === 0 ? [] : [this.#shared];
     [this.#shared, this.#spare] = [this.#spare, this.#shared];
+    this.uncontrolledBytes = this.#sharedUncontrolledBytes;
+    this.#sharedUncontrolledBytes = 0;
     for (const [name, turns] of this.#backlogs) {
-      buffers.push(turns.shift()!.buffer);
+      if (!this.#mayWrite(turns[0]!)) continue;
+      const { buffer, hasFlowControl } = turns.shift()!;
+      buffers.push(buffer);
+      if (!hasFlowControl) this.uncontrolledBytes += buffer.used;
       if (turns.length === 0) this.#backlogs.delete(name);
       this.#announced.length = 0; // the turn may give a number to another channel
     }
@@ -89,10 +102,14 @@ export class Outbox {
     return buffers;
   }
 
-  #lastTurn(queueName: string): Turn {
+  #mayWrite({ hasFlowControl }: { readonly hasFlowControl: boolean }): boolean {
+    return hasFlowControl || !this.isPaused;
+  }
+
+  #lastTurn({ queueName, hasFlowControl }: OutboundChannel): Turn {
     const turns = this.#backlogs.getOrInsertComputed(queueName, () => []);
     if (turns.length === 0 || turns.at(-1)!.buffer.used >= TURN_BYTES)
-      turns.push({ buffer: new SendBuffer(), announced: [] });
+      turns.push({ buffer: new SendBuffer(), announced: [], hasFlowControl });
     return turns.at(-1)!;
   }
 }

@@ -51,7 +51,7 @@ export function resolveNodeOptions<Result>(
     incarnation: options.incarnation ?? systemSeed(),
     ...(options.quorums === undefined ? {} : { quorums: checkedQuorums(options.quorums) }),
   });
-  const channel = options.transport.channel(node.group, { codec: multiPaxosCodec() });
+  const channel = options.transport.channel(node.group, { codec: multiPaxosCodec(), hasFlowControl: true });
   const maxAcceptBytes = resolveSizeOption('maxAcceptBytes', options, paxos, maxPayloadBytes(channel));
   const { ordered } = channel.supports;
   return { ...node, paxos: { ...paxos, maxAcceptBytes, flowControl: true, ordered }, channel };

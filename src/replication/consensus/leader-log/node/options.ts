@@ -84,7 +84,7 @@ export function resolveLeaderLogNodeOptions<
   // member would understand the shared replication messages, but could not take part in elections.
   const channelName =
     protocol === 'Raft' ? nodeOptions.group : groupChannelName(nodeOptions.group, protocol.toLowerCase());
-  const channel = options.transport.channel(channelName, { codec: leaderLogCodec() });
+  const channel = options.transport.channel(channelName, { codec: leaderLogCodec(), hasFlowControl: true });
   const tuning = {
     ...machineOptions,
     flowControl: true,
