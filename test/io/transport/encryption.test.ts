@@ -117,7 +117,8 @@ class End {
 
   async #onHandshakeFrame(body: Uint8Array): Promise<void> {
     const { connection } = this;
-    const verdict = await connection.handshake.receive(body);
+    const result = connection.handshake.receive(body);
+    const verdict = result instanceof Promise ? await result : result; // records may follow the welcome at once
     if (verdict.type === 'refused') return connection.refuse(verdict.reason, verdict.detail);
     if (verdict.type === 'continue') return verdict.send.forEach((reply) => connection.sendControl(reply));
     if (connection.dialedId === null) connection.sendControl(connection.handshake.acceptance());
