@@ -34,6 +34,20 @@ describe.each([
   ['Zab', ((options: Options) => ZabNode.open(options)) as unknown as OpenNode],
   ['primary-backup', openOnStore as unknown as OpenNode],
 ])('a %s follower', (_, open) => {
+  it('forwards to a leader without `forwardProposals`', async () => {
+    const { cluster, id } = await start(open, { forwardProposals: false });
+    await cluster.stop(id);
+    const { node } = await cluster.start(id, { forwardProposals: true });
+    await cluster.leader();
+    expect(await cluster.settled(node.propose(line('x')))).toBe('1: x');
+  });
+
+  it('forwards only the proposals of `proposeAnywhere` without `forwardProposals`', async () => {
+    const { cluster, node } = await start(open, { forwardProposals: false });
+    expect(await cluster.failure(node.propose(line('x')))).toMatchObject({ code: 'not-leader' });
+    expect(await cluster.settled(node.proposeAnywhere(line('y')))).toBe('1: y');
+  });
+
   it.each([
     ['before', 0],
     ['after', 60],

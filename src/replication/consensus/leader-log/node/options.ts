@@ -20,7 +20,7 @@ export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<R
    */
   readonly trailingEntries?: number;
   /**
-   * Whether followers forward proposals to the leader. Must be the same on all members. Without forwarding, a follower
+   * Whether `propose` on this node forwards to the leader while this node is a follower. Without forwarding, it
    * refuses a proposal at once and names the leader. With forwarding, more proposals end with outcome `unknown`. A
    * forwarded proposal resolves once the follower has applied it, with the result from its own state machine. Once the
    * leader has confirmed the commit, the call times out only if the follower has no leader for six times
