@@ -59,7 +59,7 @@ export interface CausalBroadcastEvents {
    * `giveUpAfterMs` since the local member started, they are the values from before the local member's start.
    */
   resumed: [sender: NodeId];
-  /** The broadcast has stopped permanently. Without a listener or `onError`, the error is uncaught. */
+  /** The broadcast has stopped permanently. Without a listener, the error is uncaught. */
   error: [error: QuorateError];
 }
 

@@ -2,7 +2,7 @@ import { internalsOf } from './node-internals.ts';
 
 /**
  * Registers an internal listener for a node's failure. Listening to the `failed` event instead would mark the error as
- * handled, so that it would neither reach `onError` nor end the process.
+ * handled, so that it would not end the process.
  */
 export function onNodeFailure(node: object, listener: () => void): void {
   internalsOf(node).failureListeners.push(listener);

@@ -181,8 +181,8 @@ export interface LogNodeEvents {
   /** A snapshot of another member replaced the state machine's state. */
   installed: [index: number];
   /**
-   * The node has stopped: its journal or its state machine failed. Open the node again. Without a listener, `onError`
-   * gets the error. Without either, the error is uncaught.
+   * The node has stopped: its journal or its state machine failed. Open the node again. Without a listener, the error
+   * goes to `onError`, and is then thrown as an uncaught exception, which ends the process.
    */
   failed: [error: unknown];
 }

@@ -6,7 +6,6 @@ import { messagePackCodec } from '../../base/codec/messagepack.ts';
 import { joinBytes } from '../../base/core/bytes.ts';
 import { MalformedError } from '../../base/core/errors.ts';
 import type { Journal, JournalRecord } from '../../base/core/journal.ts';
-import { createWarnOnce, type LogOptions } from '../../base/core/report.ts';
 import { encodeBlock } from '../../io/driver/blocks.ts';
 import { replayGroup } from '../../io/driver/replay-group.ts';
 import { restoreFrom } from './snapshot-contract.ts';
@@ -101,7 +100,7 @@ export class HeaderCodec<Header> {
 }
 
 /** Options of {@link recoverLog}. */
-export interface RecoveryOptions<Header> extends LogOptions {
+export interface RecoveryOptions<Header> {
   readonly journal: Journal;
   readonly group: string;
   readonly stateMachine: StateMachine;
@@ -120,6 +119,6 @@ export async function recoverLog<Header>(options: RecoveryOptions<Header>): Prom
   await replayGroup(journal, group, replay, async (chunks) => {
     const { header, rest } = await headers.open(chunks);
     replaySnapshot(header);
-    await restoreFrom(stateMachine, rest, createWarnOnce(options));
+    await restoreFrom(stateMachine, rest);
   });
 }

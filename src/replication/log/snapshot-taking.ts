@@ -8,7 +8,7 @@ import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/
 import { checkpoint, checkpointChunks, pendingCheckpoint } from '../../io/driver/checkpoint.ts';
 import { firstToKeep } from './compaction.ts';
 import { LocalSnapshot } from './local-snapshot.ts';
-import { hasSnapshots, restoreFrom, snapshotToStore } from './snapshot-contract.ts';
+import { hasSnapshots, restoreFrom, takeSnapshot } from './snapshot-contract.ts';
 import { openSnapshot } from './snapshot-header.ts';
 import type { StateMachine } from './state-machine.ts';
 
@@ -271,7 +271,7 @@ export class SnapshotTaking {
     this.#lastAttemptIndex = index;
     this.#bytesSinceSnapshot = 0;
     try {
-      this.#snapshot = new LocalSnapshot(index, snapshotToStore(stateMachine, this.#warnOnce), {
+      this.#snapshot = new LocalSnapshot(index, takeSnapshot(stateMachine), {
         clock,
         stalledMs: this.#stallFactor * Math.max(MIN_STALLED_MS, callTimeoutMs / 2),
         hasBacklog: () => this.#options.hasBacklog?.() ?? true,
@@ -359,7 +359,7 @@ export class SnapshotTaking {
     this.#drop();
     this.#run(async () => {
       const { rest } = await openSnapshot(checkpointChunks(journal, group));
-      await restoreFrom(stateMachine, rest, this.#warnOnce);
+      await restoreFrom(stateMachine, rest);
       this.#isInstalling = false;
       if (this.#options.isOver()) return;
       this.installed(index);

@@ -94,7 +94,7 @@ export interface MembershipEvents {
    * With code `overloaded`: the group exceeds `maxMembers`, and some members are ignored. With code `query-failed`: a
    * query handler threw, or a broadcast cannot be read. Without a listener, these go to `onError`.
    *
-   * With code `membership-failed`: this member has stopped permanently. Without a listener or `onError`, that error is
+   * With code `membership-failed`: this member has stopped permanently. Without a listener, that error is
    * uncaught.
    */
   error: [error: QuorateError];
@@ -466,8 +466,8 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /** Handles an `error` event that has no listener. @internal */
   unheard(error: unknown): void {
-    if (error === this.#failure && !this.#hasOnError) throw error;
-    this.#report(error);
+    if (error !== this.#failure || this.#hasOnError) this.#report(error);
+    if (error === this.#failure) throw error;
   }
 
   /** Updates a member's address in the transport. Batched per microtask, because each update scans all addresses. */

@@ -60,7 +60,7 @@ const Base = LeaderLogNode as unknown as new (
  * - `forgetLeader()` lets a member vote at once, if you know that the leader is gone. It does not work with
  *   `leaseReads`.
  * - For `no-live-majority`, a voter at a new address counts only once the leader uses that address.
- * - After the event `failed`, restart the process. Without a listener or `onError`, that error is uncaught, unless it
+ * - After the event `failed`, restart the process. Without a listener, that error is uncaught, unless it
  *   only says that you closed the journal first.
  */
 export class RaftNode<Result = unknown> extends Base {

@@ -182,7 +182,6 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     if (machine.restoredFromBackup !== undefined) this.restoredFromBackup = machine.restoredFromBackup.bind(machine);
     registerWrapper(this, {
       inner: machine,
-      wrap: (chunks) => this.#withTable(chunks),
       setWarner: (nodeWarner) => (this.#warnOnce = nodeWarner),
       setProposer: (propose) => (this.#idleTime.propose = propose),
     });
@@ -231,7 +230,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     // A retry only fetches the cached result. A check that depends on the state might reject it by now.
     if (command?.type === 'command' && this.#table.find(command.session)?.results.get(command.sequence)) return;
     const payload = command !== null && 'payload' in command ? command.payload : null;
-    if (payload !== null) runCheckCommand(this.#machine, payload, this.#warnOnce);
+    if (payload !== null) runCheckCommand(this.#machine, payload);
   }
 
   firstCommand(): Uint8Array {
@@ -241,7 +240,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
-    return this.#withTable(takeSnapshot(this.#machine, this.#warnOnce));
+    return this.#withTable(takeSnapshot(this.#machine));
   }
 
   #withTable(chunks: Chunks): AsyncIterable<Uint8Array> {
@@ -251,7 +250,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const reader = new SnapshotReader(chunks);
     const table = await readTable(reader);
-    await restoreWhole(this.#machine, reader.rest(), this.#warnOnce);
+    await restoreWhole(this.#machine, reader.rest());
     this.#table = table;
     this.#idleTime.restored(table);
   }

@@ -2,7 +2,7 @@ import { checkBytes, copyBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
-import { reporter, createWarnOnce } from '../../base/core/report.ts';
+import { reporter } from '../../base/core/report.ts';
 import { checkSignal, sleep, unlessAborted, waitAtMost } from '../../base/waiting/index.ts';
 import { Lifetime } from '../../base/waiting/lifetime.ts';
 import { pendingCheckpoint } from '../../io/driver/checkpoint.ts';
@@ -99,7 +99,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
         'an object with snapshot and restore, which roll back lost commands',
       );
     const initialSnapshot: Uint8Array[] = [];
-    for await (const chunk of copiedChunks(takeSnapshot(stateMachine, createWarnOnce(settings))))
+    for await (const chunk of copiedChunks(takeSnapshot(stateMachine)))
       initialSnapshot.push(chunk);
     const node = new AsyncPrimaryBackupNode(nodeOptions, settings, initialSnapshot);
     await node.#start(settings);
@@ -148,7 +148,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
       await pendingCheckpoint(journal, group);
       await journal.append([]); // wait for the closed node's pending writes
       if ((await journal.readCheckpoint(group, 0, 1)) === null)
-        await restoreFrom(stateMachine, copiedChunks(this.#initialSnapshot), createWarnOnce(this.#settings));
+        await restoreFrom(stateMachine, copiedChunks(this.#initialSnapshot));
       if (!this.#isClosed) await this.#start(resolveNodeOptions(this.#options));
     } catch (error) {
       if (this.#isClosed) return;

@@ -1,5 +1,4 @@
 import type { Journal } from '../../../base/core/journal.ts';
-import { createWarnOnce, type LogOptions } from '../../../base/core/report.ts';
 import { applyError } from '../../log/log-errors.ts';
 import { indexAfterRestore } from '../../log/restored-index.ts';
 import { copiedChunks, takeSnapshot } from '../../log/snapshot-contract.ts';
@@ -59,7 +58,7 @@ export async function jumpAfterRestore(state: LeaderLogState, options: JumpOptio
     }),
   ];
   const retainedRecords = encodeRecords(group, records, protocol);
-  const chunks = copiedChunks(takeSnapshot(stateMachine, createWarnOnce(options)));
+  const chunks = copiedChunks(takeSnapshot(stateMachine));
   await journal.checkpoint(group, withHeader(header, chunks), { keepFrom: Infinity, carry: retainedRecords });
   replaySnapshot(state, header);
   state.history = [];

@@ -4,17 +4,15 @@
  */
 import { equalBytes } from '../../../base/core/bytes.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { idsOf } from '../../../io/driver/members.ts';
 import { snapshotConflicts, extendHistory, termIn } from '../../consensus/history.ts';
 import type { SenderChecks } from '../../log/cluster-gate.ts';
 import type { DivergenceChecks } from '../../log/divergence-detector.ts';
 import { compareBallots, type Ballot } from '../ballot.ts';
-import { computeChecksums, quorumsCheck } from '../quorums-check.ts';
 import { hasAlwaysLedAlone } from './admission.ts';
 import type { SnapshotHeader } from './commands.ts';
 import type { LogEntry, MultiPaxosRecord } from './entry.ts';
 import type { Accept, Accepted, MultiPaxosMessage } from './messages.ts';
-import type { ResolvedNodeOptions } from './node-options.ts';
+import type { QuorumsGuard } from './quorums-guard.ts';
 import { currentMembership, storedIndex, type MultiPaxosState } from './state.ts';
 import { entryAt, storedBallotAt, locateVotes } from './vote-log.ts';
 
@@ -26,22 +24,16 @@ function isCurrentReply({ role, ballot }: MultiPaxosState, message: MultiPaxosMe
  * The predicates with which `ClusterGate`, which keeps different clusters apart, classifies Multi-Paxos messages.
  * `provesLoss` detects a message which shows that this node has lost its journal.
  */
-export function createSenderChecks<Result>(
+export function createSenderChecks(
   state: MultiPaxosState,
-  options: ResolvedNodeOptions<Result>,
+  optionGuard: QuorumsGuard,
 ): SenderChecks<MultiPaxosMessage> {
   return {
     isLeader: (message) =>
       message.type === 'accept' && state.admitted && compareBallots(message.ballot, state.promised) >= 0,
     isFollower: (message) => isCurrentReply(state, message),
     provesLoss: ({ type }) => type === 'accept' && hasAlwaysLedAlone({ state }),
-    optionCheck: quorumsCheck(options, (message) => {
-      const { type } = message as MultiPaxosMessage;
-      // Compare the members' `quorums` options only on phase 1 messages, since those precede any use of a quorum.
-      if (type !== 'prepare' && type !== 'promised') return undefined;
-      const voters = idsOf(currentMembership(state).data.voters);
-      return voters.length === 0 ? undefined : computeChecksums(voters, options.paxos.quorums(voters));
-    }),
+    optionGuard,
   };
 }
 

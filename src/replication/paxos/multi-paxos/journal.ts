@@ -1,5 +1,4 @@
 import type { Journal } from '../../../base/core/journal.ts';
-import type { LogOptions } from '../../../base/core/report.ts';
 import type { BootstrapOptions } from '../../log/log-options.ts';
 import { recoverOwnLog } from '../../consensus/own-journal.ts';
 import type { StateMachine } from '../../log/state-machine.ts';
@@ -12,28 +11,28 @@ import { initialState, replay, replaySnapshot, type MultiPaxosState } from './st
  * Rebuilds the state from the journal, and restores the state machine from the checkpoint. Later entries are applied
  * once they are known to be chosen.
  *
+ * @param onMetadata - see {@link decodeRecord}
  * @throws MalformedError for data that Multi-Paxos did not write, QuorateError with code `journal-mismatch` for a log
- * of Zab or primary-backup, and any error of the journal or the state machine
+ * of another protocol, and any error of the journal or the state machine
  */
 export async function recover(
   journal: Journal,
   group: string,
   options: ResolvedMultiPaxosOptions,
   stateMachine: StateMachine,
-  { log }: LogOptions = {},
+  onMetadata?: (decoded: unknown) => void,
 ): Promise<MultiPaxosState> {
   const state = initialState(options);
   await recoverOwnLog('Multi-Paxos', {
     journal,
     group,
     stateMachine,
-    log,
     headers: snapshotHeader,
     replaySnapshot(header) {
       replaySnapshot(state, header);
       state.history = header.history;
     },
-    replay: (record) => replay(state, decodeRecord(record)),
+    replay: (record) => replay(state, decodeRecord(record, onMetadata)),
   });
   return state;
 }

@@ -41,6 +41,7 @@ import {
 import { resolveNodeOptions, type MultiPaxosNodeOptions, type ResolvedNodeOptions } from './node-options.ts';
 import { machineStatus, quorumsStatus, diagnosticsOf, type MultiPaxosNodeStatus } from './node-status.ts';
 import { parseMultiPaxosMessage } from './parse.ts';
+import { QuorumsGuard } from './quorums-guard.ts';
 import { decodeEntry, encodeRecords, snapshotHeader } from './record-codec.ts';
 import { currentMembership, type MultiPaxosState } from './state.ts';
 import { lowestVoteNumberFrom } from './vote-log.ts';
@@ -89,20 +90,23 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws DisjointQuorumsError when `quorums` returns quorums that do not intersect
    * @throws MalformedError when the journal holds records that Multi-Paxos did not write
-   * @throws QuorateError with code `journal-mismatch` when another member wrote the journal
+   * @throws QuorateError with code `journal-mismatch` when another member or protocol wrote the journal, or it was
+   * written with other `quorums`
    */
   static async open<Result>(
     options: MultiPaxosNodeOptions<Result, AnyStateMachine<Result>>,
   ): Promise<MultiPaxosNode<Result>> {
     const resolved = resolveNodeOptions(options);
     const { journal, group, paxos, stateMachine } = resolved;
-    const state = await recover(journal, group, paxos, stateMachine, options);
+    const guard = new QuorumsGuard(resolved);
+    const state = await recover(journal, group, paxos, stateMachine, (record) => guard.replay(record));
     requireJournalOwner(state.identity, paxos.id);
+    guard.start(state);
     await bootstrap(journal, group, state, resolved);
-    return new MultiPaxosNode(resolved, state);
+    return new MultiPaxosNode(resolved, state, guard);
   }
 
-  private constructor(options: ResolvedNodeOptions<Result>, state: MultiPaxosState) {
+  private constructor(options: ResolvedNodeOptions<Result>, state: MultiPaxosState, guard: QuorumsGuard) {
     super();
     this.#options = options;
     this.#state = state;
@@ -113,7 +117,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       chunkSent: (to, data) => this.#host.problemWatch.links.dataSent(to, data),
     });
     try {
-      this.#host = this.#openHost();
+      this.#host = this.#openHost(guard);
     } catch (error) {
       this.#transfers.close();
       throw error;
@@ -124,7 +128,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * Creates the protocol-independent host, which performs the machine's I/O. Most options are callbacks through which
    * the host inspects Multi-Paxos messages and state.
    */
-  #openHost(): Host<Result> {
+  #openHost(guard: QuorumsGuard): Host<Result> {
     const [options, state] = [this.#options, this.#state];
     const { paxos } = options;
     const sampler = new LogSampler({
@@ -137,7 +141,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       ...paxos,
       machine: new MultiPaxosMachine(paxos, state),
       parse: parseMultiPaxosMessage,
-      encode: encodeRecords,
+      encode: (group, records) => encodeRecords(group, guard.markRecords(records)),
       decodeEntry,
       maxProposedBytes: paxos.maxOpenBytes,
       bytesOf: payloadBytes,
@@ -152,7 +156,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       takeCommitMarker: () => takeCommitMarker(state),
       applied: (entries) => recordApplied(state, entries),
       divergenceChecks: createDivergenceChecks(state),
-      senders: createSenderChecks(state, options),
+      senders: createSenderChecks(state, guard),
       received: (from, message) => sampler.received(from, message),
       peerChanged: () => sampler.sendAgain(),
       currentMembers: () => membersOf(currentMembership(state).data),

@@ -6,7 +6,8 @@ import { resolveLogMachineOptions, type LogMachineOptions } from '../../log/log-
 /** Options of a {@link MultiPaxosMachine}. */
 export interface MultiPaxosOptions extends LogMachineOptions {
   /**
-   * Returns the quorums of phase 1 (promise) and phase 2 (accept) for these voters. Must be the same on all members. If
+   * Returns the quorums of phase 1 (promise) and phase 2 (accept) for these voters. Must be the same on all members, and
+   * must always return the same quorums for the same voters: a node refuses to open with others. If
    * this function throws, the membership change is refused; `flexible` from `quorate/quorum` throws when two quorums do
    * not intersect.
    * @defaultValue majorities for both

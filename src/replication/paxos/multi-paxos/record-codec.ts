@@ -62,12 +62,15 @@ function writeVote({ ballot, chosenIndex, entry }: VoteRecord): void {
 /**
  * Decodes a journal record. A command's payload shares memory with `data`.
  *
+ * @param onMetadata - gets each record other than a vote, with the fields that the parser drops
  * @throws MalformedError if the data is not a record that this version knows
  */
-export function decodeRecord({ index, data }: JournalRecord): MultiPaxosRecord {
-  const record = index > 0 ? readVote(index, data) : parseKind(codec.decode(data), PARSERS);
+export function decodeRecord({ index, data }: JournalRecord, onMetadata?: (decoded: unknown) => void): MultiPaxosRecord {
+  const decoded = index > 0 ? undefined : codec.decode(data);
+  const record = index > 0 ? readVote(index, data) : parseKind(decoded, PARSERS);
   if (record === undefined)
     throw new MalformedError(`journal record with index ${index} was not written by Multi-Paxos`);
+  if (index === 0) onMetadata?.(decoded);
   return record;
 }
 

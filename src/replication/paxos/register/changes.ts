@@ -77,7 +77,7 @@ function applyChange(options: ResolvedRegisterOptions, value: unknown, { kind, n
   const change = getOwn(options.changes, name) as ((value: unknown, argument: unknown) => unknown) | undefined;
   if (change === undefined) return { value, failure: 'rejected', cause: `there is no change function ${name}` };
   try {
-    const next = change(deepCopy(value, 'same-class'), deepCopy(argument, 'same-class'));
+    const next = change(deepCopy(value), deepCopy(argument));
     const size = sizeOf(next);
     if (size === Infinity) {
       if (isPromise(next)) next.then(null, () => {}); // the caller gets the error below
@@ -85,7 +85,7 @@ function applyChange(options: ResolvedRegisterOptions, value: unknown, { kind, n
       return { value, failure: 'rejected', cause: `${requirement}; it returned ${describeValue(next)}` };
     }
     if (size > options.maxValueBytes) return { value, failure: 'too-large', cause: null };
-    return { value: deepCopy(next, 'same-class'), failure: null, cause: null };
+    return { value: deepCopy(next), failure: null, cause: null };
   } catch (error) {
     return { value, failure: 'rejected', cause: isError(error) ? error.message : String(error) };
   }

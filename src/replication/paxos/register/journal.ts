@@ -3,7 +3,7 @@ import { MalformedError } from '../../../base/core/errors.ts';
 import type { Journal, JournalRecord } from '../../../base/core/journal.ts';
 import { decodeBlocks } from '../../../io/driver/blocks.ts';
 import { foreignJournalError } from '../../../io/driver/group.ts';
-import type { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import type { OptionGuard } from '../../../io/driver/option-guard.ts';
 import { recordChunks } from '../../../io/driver/record-checkpoints.ts';
 import { replayGroup } from '../../../io/driver/replay-group.ts';
 import type { RegisterOptions } from './options.ts';
@@ -21,17 +21,17 @@ const codec = messagePackCodec();
  * list, so that a changed list is detected at a restart. Such records are rare, yet every journal and checkpoint
  * contains one.
  */
-function encode(record: RegisterRecord, memberCheck?: MemberListCheck): Uint8Array {
-  return codec.encode(memberCheck !== undefined && record.type === 'reserved' ? memberCheck.mark(record) : record);
+function encode(record: RegisterRecord, guard?: OptionGuard): Uint8Array {
+  return codec.encode(guard !== undefined && record.type === 'reserved' ? guard.mark(record) : record);
 }
 
 /** Encodes records for the journal of a group. */
 export function encodeRecords(
   group: string,
   records: readonly RegisterRecord[],
-  memberCheck?: MemberListCheck,
+  guard?: OptionGuard,
 ): JournalRecord[] {
-  return records.map((record) => ({ group, index: 0, data: encode(record, memberCheck) }));
+  return records.map((record) => ({ group, index: 0, data: encode(record, guard) }));
 }
 
 /**
@@ -39,11 +39,11 @@ export function encodeRecords(
  *
  * @throws MalformedError if the data is not a register record
  */
-export function decodeRecord(data: Uint8Array, memberCheck?: MemberListCheck): RegisterRecord {
+export function decodeRecord(data: Uint8Array, guard?: OptionGuard): RegisterRecord {
   const decoded = codec.decode(data);
   const record = parseRecord(decoded);
   if (record === undefined) throw new MalformedError('a journal record was not written by a RegisterNode');
-  memberCheck?.compare(decoded);
+  guard?.replay(decoded);
   return record;
 }
 
@@ -57,10 +57,10 @@ export async function recoverRegisters(
   journal: Journal,
   group: string,
   options: RegisterOptions,
-  memberCheck?: MemberListCheck,
+  guard?: OptionGuard,
 ): Promise<RegisterState> {
   const state = initialRegisterState(options);
-  const replay = (data: Uint8Array): void => replayRegister(state, decodeRecord(data, memberCheck));
+  const replay = (data: Uint8Array): void => replayRegister(state, decodeRecord(data, guard));
   const replayRecord = ({ data }: JournalRecord): void => replay(data);
   await replayGroup(journal, group, replayRecord, async (chunks) => {
     for await (const data of decodeBlocks(chunks, 'a checkpoint of registers')) replay(data);
@@ -73,10 +73,10 @@ export async function recoverRegisters(
  * Yields a fuzzy checkpoint: the state may change meanwhile, so each register is captured at the time of the call or
  * later. The journal keeps the records appended during the checkpoint. Replaying them never overwrites newer state.
  */
-export function encodeCheckpoint(state: RegisterState, memberCheck?: MemberListCheck): AsyncGenerator<Uint8Array> {
-  return recordChunks(encodedRecords(state, memberCheck));
+export function encodeCheckpoint(state: RegisterState, guard?: OptionGuard): AsyncGenerator<Uint8Array> {
+  return recordChunks(encodedRecords(state, guard));
 }
 
-function* encodedRecords(state: RegisterState, memberCheck?: MemberListCheck): Generator<Uint8Array> {
-  for (const record of recordsOf(state)) yield encode(record, memberCheck);
+function* encodedRecords(state: RegisterState, guard?: OptionGuard): Generator<Uint8Array> {
+  for (const record of recordsOf(state)) yield encode(record, guard);
 }

@@ -1,6 +1,6 @@
 import type { Journal } from '../../../base/core/journal.ts';
 import { checkpoint } from '../../../io/driver/checkpoint.ts';
-import type { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import type { OptionGuard } from '../../../io/driver/option-guard.ts';
 import type { PaxosRecord } from './messages.ts';
 import { encodeRecord } from './record-codec.ts';
 import type { PaxosState } from './state.ts';
@@ -16,10 +16,10 @@ export async function compactDecision(
   journal: Journal,
   group: string,
   { identity, admitted, acquaintances, acceptor: { accepted, promised }, chosen }: PaxosState,
-  memberCheck: MemberListCheck,
+  guard: OptionGuard,
 ): Promise<void> {
   if (journal.claimFinalCheckpoint?.() !== true) return;
-  const records = [memberCheck.mark<PaxosRecord>({ type: 'identity', identity: identity!, admitted })];
+  const records = [guard.mark<PaxosRecord>({ type: 'identity', identity: identity!, admitted })];
   for (const [member, known] of Object.entries(acquaintances)) {
     records.push({ type: 'introduced', member, identity: known });
   }

@@ -11,7 +11,7 @@ import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-drive
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
 import { maxPayloadBytes, newIdentity, requireJournalOwner } from '../../../io/driver/group.ts';
 import { setAddresses } from '../../../io/driver/member-addresses.ts';
-import { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import type { OptionGuard } from '../../../io/driver/option-guard.ts';
 import type { Member } from '../../../io/driver/members.ts';
 import { callListeners, emitFailure } from '../../../io/driver/node-events.ts';
 import {
@@ -25,7 +25,7 @@ import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-ca
 import { NotReadyError, waitUntilReady, type ReadyOptions } from '../../log/ready.ts';
 import type { Ballot } from '../ballot.ts';
 import { findQuorumProblems } from '../quorum-problems.ts';
-import { computeChecksums, quorumsCheck } from '../quorums-check.ts';
+import { guardFixedQuorums } from '../quorums-check.ts';
 import { compactDecision } from './journal.ts';
 import { createPaxos } from './machine.ts';
 import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.ts';
@@ -104,7 +104,7 @@ export interface PaxosNodeEvents {
    * the chosen value. Without a listener, `onError` gets an error.
    */
   denied: [by: NodeId];
-  /** The journal failed: open the node again. Without a listener or `onError` the error is uncaught. */
+  /** The journal failed: open the node again. Without a listener, the error is uncaught. */
   failed: [error: unknown];
 }
 
@@ -155,34 +155,32 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no common member
    * @throws MalformedError when the group of the journal was not written by a PaxosNode
+   * @throws QuorateError with code `journal-mismatch` when the journal was written with other `members` or `quorums`
    */
   static async open(options: PaxosNodeOptions): Promise<PaxosNode> {
     const resolved = resolveNodeOptions(options);
     const { journal, group, paxos, newCluster } = resolved;
     const state = initialPaxosState(paxos);
-    const checksums = computeChecksums(paxos.members, paxos.quorums);
-    const memberCheck = new MemberListCheck(
-      resolved,
-      quorumsCheck(resolved, () => checksums),
-    );
-    await replayGroup(journal, group, (record) => replayPaxos(state, decodeRecord(record, memberCheck)));
+    const guard = guardFixedQuorums(resolved, paxos);
+    await replayGroup(journal, group, (record) => replayPaxos(state, decodeRecord(record, guard)));
     requireJournalOwner(state.identity, paxos.id);
+    if (state.admitted) guard.requireUnchanged(); // until then the node has not voted
     if (state.identity === null) {
       const record: PaxosRecord = { type: 'identity', identity: newIdentity(paxos.id), admitted: newCluster };
-      await journal.append([encodeRecord(group, memberCheck.mark(record))]);
+      await journal.append([encodeRecord(group, guard.mark(record))]);
       replayPaxos(state, record);
     }
-    return new PaxosNode(resolved, state, memberCheck);
+    return new PaxosNode(resolved, state, guard);
   }
 
-  private constructor(options: ResolvedNodeOptions, state: PaxosState, memberCheck: MemberListCheck) {
+  private constructor(options: ResolvedNodeOptions, state: PaxosState, guard: OptionGuard) {
     super();
     const { paxos, transport, journal, group, clock, callTimeoutMs, members } = options;
     this.#options = options;
     this.#state = state;
     this.#chosen = state.chosen && copyBytes(state.chosen);
     this.#proposals = new OpenCalls(clock, 'the proposal', callTimeoutMs);
-    this.#voterProbe = new VoterProbe(options, state, memberCheck);
+    this.#voterProbe = new VoterProbe(options, state, guard);
     setAddresses(transport, members);
     this.#driver = new ChannelDriver({
       ...options,
@@ -190,8 +188,9 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
       gate: this.#voterProbe,
       parse: parsePaxosMessage,
       store: (writes) => {
-        const stored = journal.append(writes.map((record) => encodeRecord(group, record)));
-        if (writes.some(({ type }) => type === 'chosen')) this.#compact(memberCheck);
+        const marked = writes.map((record) => (record.type === 'identity' ? guard.mark(record) : record));
+const stored = journal.append(marked.map((record) => encodeRecord(group, record)));
+        if (writes.some(({ type }) => type === 'chosen')) this.#compact(guard);
         return stored;
       },
       deliver: (output) => this.#deliver(output),
@@ -332,9 +331,9 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   }
 
   /** Compacts the journal once the value is chosen. A failure is only reported, because the original records remain. */
-  #compact(memberCheck: MemberListCheck): void {
+  #compact(guard: OptionGuard): void {
     const { journal, group } = this.#options;
-    this.#compacting = compactDecision(journal, group, this.#state, memberCheck).catch((error: unknown) => {
+    this.#compacting = compactDecision(journal, group, this.#state, guard).catch((error: unknown) => {
       if (!isQuorateError(error, 'closed')) reporter(this.#options, 'the checkpoint of a Paxos decision failed')(error);
     });
   }

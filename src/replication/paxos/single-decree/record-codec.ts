@@ -1,7 +1,7 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.ts';
 import { MalformedError } from '../../../base/core/errors.ts';
 import type { JournalRecord } from '../../../base/core/journal.ts';
-import type { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import type { OptionGuard } from '../../../io/driver/option-guard.ts';
 import { bytes, identity, nodeId, parseKind, bool, type ParsersByType } from '../../consensus/fields.ts';
 import { parseBallot } from '../ballot.ts';
 import type { PaxosRecord } from './messages.ts';
@@ -30,10 +30,10 @@ export function encodeRecord(group: string, record: PaxosRecord): JournalRecord 
  *
  * @throws MalformedError if the data is not a record of single-decree Paxos
  */
-export function decodeRecord({ group, data }: JournalRecord, memberCheck?: MemberListCheck): PaxosRecord {
+export function decodeRecord({ group, data }: JournalRecord, guard?: OptionGuard): PaxosRecord {
   const decoded = codec.decode(data);
   const record = parseKind(decoded, PARSERS);
   if (record === undefined) throw new MalformedError(`group ${group} of the journal was not written by a PaxosNode`);
-  memberCheck?.compare(decoded);
+  guard?.replay(decoded);
   return record;
 }

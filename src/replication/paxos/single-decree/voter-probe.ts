@@ -2,7 +2,7 @@ import type { NodeId } from '../../../base/core/node-id.ts';
 import { isQuorum } from '../../../base/quorum/decide.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import type { Channel } from '../../../base/core/transport.ts';
-import type { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import type { OptionGuard } from '../../../io/driver/option-guard.ts';
 import { othersOf } from './context.ts';
 import type { PaxosMessage } from './messages.ts';
 import type { ResolvedPaxosOptions } from './options.ts';
@@ -17,31 +17,32 @@ interface VoterProbeOptions {
 
 /**
  * Finds the members that would vote on a proposal, by sending inquiries, which change no vote. It is the `gate` of the
- * node's driver: a node that does not vote yet marks its replies with the field `$abstains`, which older versions ignore.
+ * node's driver: a node that does not vote yet marks its replies with the field `$abstains`.
  */
 export class VoterProbe {
   readonly #options: VoterProbeOptions;
   readonly #state: PaxosState;
-  readonly #memberCheck: MemberListCheck;
+  readonly #guard: OptionGuard;
   /** When each member last replied as a voter. */
   readonly #repliedAt = new Map<NodeId, number>();
 
-  constructor(options: VoterProbeOptions, state: PaxosState, memberCheck: MemberListCheck) {
+  constructor(options: VoterProbeOptions, state: PaxosState, guard: OptionGuard) {
     this.#options = options;
     this.#state = state;
-    this.#memberCheck = memberCheck;
+    this.#guard = guard;
   }
 
   stamp(_to: NodeId, message: PaxosMessage): unknown {
     const abstains = message.type === 'inquiryReply' && !this.#state.admitted;
-    return this.#memberCheck.mark(abstains ? { ...message, $abstains: true } : message);
+    return this.#guard.mark(abstains ? { ...message, $abstains: true } : message);
   }
 
   admits(from: NodeId, message: PaxosMessage, received: unknown): boolean {
+    if (!this.#guard.admits(from, message, received)) return false;
     const { paxos, clock } = this.#options;
     const isVoter = paxos.members.includes(from) && (received as { readonly $abstains?: unknown }).$abstains !== true;
     if (message.type === 'inquiryReply' && isVoter) this.#repliedAt.set(from, clock.now());
-    return this.#memberCheck.admits(from, message, received);
+    return true;
   }
 
   /** The other members that have not replied as voters after the time `since`. */

@@ -4,6 +4,7 @@ import { MalformedError } from '../../../base/core/errors.ts';
 import type { Journal } from '../../../base/core/journal.ts';
 import type { Report } from '../../../base/core/report.ts';
 import { decodeBlocks } from '../../../io/driver/blocks.ts';
+import type { OptionGuard } from '../../../io/driver/option-guard.ts';
 import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.ts';
 import { replayGroup } from '../../../io/driver/replay-group.ts';
 import type { CommitProtocol } from './protocol.ts';
@@ -28,6 +29,8 @@ export class CommitJournal<Write = unknown, State = unknown> {
   wasEmpty = true;
   /** Resolves once all records appended so far are durable. */
   flushed: Promise<void> = Promise.resolve();
+  /** Marks the first record of each write and checkpoint with the acceptors, if the protocol has any. */
+  readonly guard: OptionGuard | undefined;
   readonly #journal: Journal;
   readonly #group: string;
   readonly #protocol: CommitProtocol<unknown, Write, State>;
@@ -45,14 +48,16 @@ export class CommitJournal<Write = unknown, State = unknown> {
     protocol: CommitProtocol<unknown, Write, State>,
     state: State,
     report: Report,
+    guard?: OptionGuard,
   ): Promise<CommitJournal<Write, State>> {
-    const recovered = new CommitJournal(journal, group, protocol, state, report);
+    const recovered = new CommitJournal(journal, group, protocol, state, report, guard);
     const hasCheckpoint = await replayValues(journal, group, (value) => {
       recovered.wasEmpty = false;
       const settlement = parseSettlement(value);
       if (settlement !== undefined) return recovered.settlements.set(settlement);
       const record = protocol.parseRecord(value);
       if (record === undefined) throw wrongProtocolError(group, protocol.name);
+      guard?.replay(value);
       protocol.replay(state, record);
     });
     if (hasCheckpoint) recovered.wasEmpty = false;
@@ -65,7 +70,9 @@ export class CommitJournal<Write = unknown, State = unknown> {
     protocol: CommitProtocol<unknown, Write, State>,
     state: State,
     report: Report,
+    guard?: OptionGuard,
   ) {
+    this.guard = guard;
     this.#journal = journal;
     this.#group = group;
     this.#protocol = protocol;
@@ -76,7 +83,7 @@ export class CommitJournal<Write = unknown, State = unknown> {
 
   /** Persists records that have already been applied to the state. */
   append(writes: readonly (Write | SettlementRecord)[]): Promise<void> {
-    const records = writes.map((write) => ({ group: this.#group, index: 0, data: codec.encode(write) }));
+    const records = writes.map((write, at) => ({ group: this.#group, index: 0, data: this.#encode(write, at) }));
     this.flushed = this.#journal.append(records);
     this.#checkpoints.appended(records);
     return this.flushed;
@@ -88,11 +95,15 @@ export class CommitJournal<Write = unknown, State = unknown> {
     this.settlements.set(settlement);
   }
 
+  #encode(record: Write | SettlementRecord, at: number): Uint8Array {
+    return codec.encode(at === 0 ? (this.guard?.mark(record) ?? record) : record);
+  }
+
   *#currentRecords(): Generator<Uint8Array> {
     // Copy all records before yielding any. Otherwise a transaction that ends during the checkpoint could be missed,
     // because it moves from the open transactions to a history that was already written.
     const records = [...this.#protocol.recordsOf(this.#state)];
-    for (const record of records) yield codec.encode(record);
+    for (const [at, record] of records.entries()) yield this.#encode(record, at);
     for (const settlement of this.settlements.all) {
       yield codec.encode({ type: 'settlement', ...settlement } satisfies SettlementRecord);
     }

@@ -8,7 +8,7 @@ import { holdProcessUntil } from '../../../base/waiting/index.ts';
 import { Lifetime } from '../../../base/waiting/lifetime.ts';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.ts';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
-import { MemberListCheck } from '../../../io/driver/member-list-check.ts';
+import { memberListCheck, OptionGuard } from '../../../io/driver/option-guard.ts';
 import { callListeners, emitFailure } from '../../../io/driver/node-events.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.ts';
@@ -45,7 +45,7 @@ export interface CommitNodeEvents {
    * `log`.
    */
   problem: [problem: CommitProblem];
-  /** The node's journal failed. Reopen the node. Without a listener or `onError` the error is uncaught. */
+  /** The node's journal failed. Reopen the node. Without a listener, the error is uncaught. */
   failed: [error: unknown];
 }
 
@@ -116,15 +116,20 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws MalformedError if the journal's records for this `group` were written by another protocol, or if
    * another protocol left a transaction prepared
+   * @throws QuorateError with code `journal-mismatch` if `acceptors` has changed while this node has open transactions
    */
   static async open(options: CommitNodeOptions): Promise<CommitNode> {
     const resolved = resolveCommitNodeOptions(options);
     const { transport, group, participant, protocol } = resolved;
     const state = protocol.initialState(transport.id);
     const report = reporter(resolved, 'a checkpoint of the journal failed');
-    const journal = await CommitJournal.recover(resolved.journal, group, protocol, state, report);
+    const guard = protocol.acceptors && new OptionGuard(resolved, memberListCheck(protocol.acceptors, 'acceptors'));
+    const journal = await CommitJournal.recover(resolved.journal, group, protocol, state, report, guard);
     const prepared = [...((await participant.prepared?.()) ?? [])].map(checkTransaction);
     await requireSameProtocol(resolved.journal, group, prepared);
+    const { coordinating, inDoubt } = protocol.status(state);
+    if (coordinating + inDoubt.length + prepared.length > 0)
+      guard?.requireUnchanged('open it with the earlier list until its open transactions have ended');
     if (journal.wasEmpty && prepared.length > 0)
       warn(resolved, 'journal-lost', emptyJournalWarning(transport.id, prepared));
     return new CommitNode(resolved, journal, state, prepared);
@@ -158,12 +163,11 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const machine = protocol.create(transport.id, state, systemSeed());
     for (const transaction of preparedTransactions)
       machine.step({ type: 'command', command: { type: 'found', transaction } }, clock.now());
-    const members = (protocol.acceptors ?? []).map((id) => ({ id, address: null }));
     this.#driver = new ChannelDriver({
       machine,
       clock,
       channel: transport.channel(group),
-      ...(members.length > 0 && { gate: new MemberListCheck({ ...options, members, option: 'acceptors' }) }),
+      ...(journal.guard && { gate: journal.guard }),
       parse: (value) => protocol.parseMessage(value),
       store: (writes) => journal.append(writes),
       deliver: (output) => this.#deliver(output),

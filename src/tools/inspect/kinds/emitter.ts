@@ -1,6 +1,7 @@
 /**
  * Turns the events of a node, such as a Raft or gossip node, into entries of the status page's event log (`PartEvent`).
  */
+import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import type { Part, PartEvent } from '../part.ts';
 
@@ -8,7 +9,7 @@ import type { Part, PartEvent } from '../part.ts';
 export interface InspectedEmitter {
   on(event: string, listener: (...values: never[]) => void): unknown;
   off(event: string, listener: (...values: never[]) => void): unknown;
-  listenerCount(event: string): number;
+  listeners(event: string): readonly object[];
   /** The node's handler for unhandled errors. If it is missing, an unhandled fatal error is thrown. */
   unheard?(error: unknown): void;
 }
@@ -33,6 +34,9 @@ export function createEventSource(node: InspectedEmitter, formatters: EventForma
   );
 }
 
+/** The listeners that only observe a failure, and do not handle it. */
+const observers = /* @__PURE__ */ sharedWeakMap<object, true>('inspect.failure-observers');
+
 /**
  * Like {@link createEventSource}, for an error event that must not be swallowed. If the inspection is the only
  * listener, the error is treated as unhandled.
@@ -46,10 +50,13 @@ export function createFailureSource(
   return (listener) => {
     const onEvent = (error: unknown): void => {
       listener(format(reasonOf(error)));
-      if (node.listenerCount(event) > 1) return;
+      // Several inspections may watch one node. The last of them handles the error.
+      const listeners = node.listeners(event);
+      if (listeners.at(-1) !== onEvent || !listeners.every((each) => observers.has(each))) return;
       if (node.unheard !== undefined) node.unheard(error);
       else if (isFatal) throw error;
     };
+    observers.set(onEvent, true);
     node.on(event, onEvent);
     return () => node.off(event, onEvent);
   };

@@ -87,7 +87,7 @@ export interface HeartbeatsEvents {
   paused: [pause: Paused];
   /**
    * Heartbeats have ended because of an exception, for example from the `detector` function. Code `heartbeats-failed`.
-   * Without a listener for this event or for `error`, and without `onError`, it is an uncaught error.
+   * Without a listener for this event or for `error`, it is an uncaught error.
    */
   failed: [error: QuorateError];
   /**

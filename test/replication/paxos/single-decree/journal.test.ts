@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { ClosedError } from '../../../../src/base/core/errors.ts';
-import { MemberListCheck } from '../../../../src/io/driver/member-list-check.ts';
+import { OptionGuard } from '../../../../src/io/driver/option-guard.ts';
 import { replayGroup } from '../../../../src/io/driver/replay-group.ts';
 import { MemoryJournal } from '../../../../src/io/storage/memory.ts';
 import { MemoryNetwork } from '../../../../src/io/transport/memory.ts';
@@ -78,8 +78,8 @@ it.each<[string, Partial<PaxosState>]>([
 ])('`compactDecision` keeps the state of a node that %s', async (_, fields) => {
   const [journal, replayed] = [compactingJournal(), initialPaxosState({ id: 'a' })];
   const state = { ...initialPaxosState({ id: 'a' }), identity: 'journal of a', chosen: X, ...fields };
-  const memberCheck = new MemberListCheck({ transport: new MemoryNetwork().transport('a'), members: [] });
-  await compactDecision(journal, 'g', state, memberCheck);
+  const guard = new OptionGuard({ transport: new MemoryNetwork().transport('a') });
+  await compactDecision(journal, 'g', state, guard);
   await replayGroup(journal, 'g', (record) => replayPaxos(replayed, decodeRecord(record)));
   expect(replayed).toEqual(state);
 });
