@@ -102,7 +102,7 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
   protected machineOptions(): LogMachineOptions {
     const { transport, tuning } = this.options;
     const { ordered } = this.channel.supports;
-    return { id: transport.id, incarnation: randomInt(1, 2 ** 47), flowControl: true, ordered, ...tuning };
+    return { id: transport.id, incarnation: randomInt(1, 2 ** 47), ordered, ...tuning };
   }
 
   /** Restores the application, and runs the machine: its timer, its messages and its writes. */

@@ -140,7 +140,7 @@ export function dialNames(transport: Transport, names: readonly NodeId[]): void 
 
 /**
  * Gives a transport the addresses in a client's record of servers, or of seeds. They stay set like the user's own.
- * Compatibility: the names in a list are not dialed. They may only look like addresses, as `worker:1` does.
+ * The names in a list are not dialed, because they may only look like addresses, as `worker:1` does.
  *
  * @throws InvalidOptionError
  */

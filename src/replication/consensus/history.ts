@@ -3,8 +3,7 @@ import { count, parseFields, parseList } from './fields.ts';
 /*
  * Detects a snapshot that contradicts this member's log. A snapshot from another member replaces the log, but has no
  * entries to compare with it. So the snapshot's header lists the index at which each recent term began, and a member
- * refuses the snapshot if that list gives a committed entry a different term. Older versions of the library ignore the
- * list.
+ * refuses the snapshot if that list gives a committed entry a different term.
  */
 
 /** An index, and the term or ballot in which its entry was first proposed. */

@@ -24,8 +24,8 @@ export type LogMachineCommand<Entry> =
   | { readonly type: 'changeMembers'; readonly id: number; readonly change: MembershipChange }
   /** Cancel a waiting membership change; one that has begun may still complete. Answered by `lost`. */
   | { readonly type: 'cancelChange'; readonly id: number }
-  /** The command to propose first if this node leads a log that never had a command; `null` for none. */
-  | { readonly type: 'firstCommand'; readonly data: Uint8Array | null }
+  /** The command to propose first if this node leads a log that never had a command. */
+  | { readonly type: 'firstCommand'; readonly data: Uint8Array }
   /** Store the encoded cluster id (`note`) durably, among the journal identities. */
   | { readonly type: 'noteCluster'; readonly note: string }
   /**

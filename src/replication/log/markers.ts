@@ -2,8 +2,8 @@ import type { NodeId } from '../../base/core/node-id.ts';
 
 /*
  * Markers are small items of a member's durable metadata. They are stored as strings under special keys of
- * `acquaintances`, the map of the other members' journal identities. That keeps them backward compatible: every
- * released version preserves unknown keys of that map across restarts and checkpoints. The keys and encodings are on
+ * `acquaintances`, the map of the other members' journal identities. Unknown keys of that map survive
+ * restarts and checkpoints, so a marker needs no record of its own. The keys and encodings are on
  * disk, so they must not change. A member's own id is a further key: see `consensus/joining.ts`.
  */
 

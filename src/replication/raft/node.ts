@@ -1,7 +1,6 @@
-import type { Emitter } from '../../io/driver/emitter.ts';
 import type { ResolvedNodeOptions } from '../consensus/leader-log/node/options.ts';
 import type { FollowerStatus, LeaderLogQueues, LeaderLogStatus } from '../consensus/leader-log/node/status.ts';
-import { LeaderLogNode, type LeaderLogEvents, type NodeProtocol } from '../consensus/leader-log/node/node.ts';
+import { LeaderLogNode, type LeaderLogEvents } from '../consensus/leader-log/node/node.ts';
 import { recover } from '../consensus/leader-log/recovery.ts';
 import type { AnyStateMachine } from '../log/state-machine.ts';
 import { RaftMachine } from './machine.ts';
@@ -24,15 +23,6 @@ export interface RaftPeerStatus extends FollowerStatus {}
 
 /** The queue sizes of a {@link RaftNode}. */
 export interface RaftQueues extends LeaderLogQueues {}
-
-/**
- * `LeaderLogNode`, typed as a plain emitter. Compatibility: this keeps the public type of {@link RaftNode} compatible
- * with earlier releases, in which it extended the emitter directly. The interface below adds the other methods.
- */
-const Base = LeaderLogNode as unknown as new (
-  options: ResolvedNodeOptions<unknown>,
-  protocol: NodeProtocol,
-) => InstanceType<typeof Emitter<RaftNodeEvents>>;
 
 /**
  * One server of a Raft cluster. Propose commands on the leader: other members refuse them with a {@link NotLeaderError}
@@ -63,7 +53,7 @@ const Base = LeaderLogNode as unknown as new (
  * - After the event `failed`, restart the process. Without a listener, that error is uncaught, unless it
  *   only says that you closed the journal first.
  */
-export class RaftNode<Result = unknown> extends Base {
+export class RaftNode<Result = unknown> extends LeaderLogNode<Result, Role, RaftNodeEvents> {
   /**
    * Recovers from the journal, restores the state machine, and starts the node. With an empty journal, a server listed
    * in `members` becomes an initial member, and takes part once enough other members have recorded its journal's
@@ -71,7 +61,7 @@ export class RaftNode<Result = unknown> extends Base {
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws QuorateError with code `journal-inconsistent` when the journal lacks entries, `journal-mismatch` when
-   * another member, Zab or primary-backup wrote it, `malformed` when it holds records that Raft did not write
+   * another member or protocol wrote it, `malformed` when it holds records that Raft did not write
    */
   static async open<Result>(options: RaftNodeOptions<Result, AnyStateMachine<Result>>): Promise<RaftNode<Result>> {
     const resolved = resolveNodeOptions(options);
@@ -81,10 +71,9 @@ export class RaftNode<Result = unknown> extends Base {
   private constructor(options: ResolvedNodeOptions<Result>, state: RaftState) {
     super(options, { machine: new RaftMachine(options.tuning, state), parse: parseMessage });
   }
-}
 
-/** The methods of a {@link RaftNode}, apart from events. */
-export interface RaftNode<Result = unknown> extends LeaderLogNode<Result, Role, RaftNodeEvents> {
   /** Returns the current status of this node. */
-  status(): RaftNodeStatus;
+  override status(): RaftNodeStatus {
+    return super.status();
+  }
 }

@@ -99,8 +99,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
         'an object with snapshot and restore, which roll back lost commands',
       );
     const initialSnapshot: Uint8Array[] = [];
-    for await (const chunk of copiedChunks(takeSnapshot(stateMachine)))
-      initialSnapshot.push(chunk);
+    for await (const chunk of copiedChunks(takeSnapshot(stateMachine))) initialSnapshot.push(chunk);
     const node = new AsyncPrimaryBackupNode(nodeOptions, settings, initialSnapshot);
     await node.#start(settings);
     return node;

@@ -28,7 +28,7 @@ export function appliableIndex({ state }: PrimaryBackupServer): number {
 /**
  * After a restart, recovers the last entry that this server acknowledged to clients as the primary. It normally comes
  * from a marker in the journal. If the server stopped while it was the primary and has no marker from that epoch, it
- * may have acknowledged its whole log. Compatibility: in that case, a marker written in an earlier epoch (`notedIn`) is
+ * may have acknowledged its whole log. Stored format: in that case, a marker written in an earlier epoch (`notedIn`) is
  * a leftover: the server has since run version 0.2.0, which ignores markers.
  */
 export function restoreAcknowledged(state: PrimaryBackupState, id: NodeId): void {

@@ -95,8 +95,7 @@ export class CloneCheck {
 
 /**
  * Marks a record by duplicating the last item of `ends` (the final entries of past epochs), which does not change its
- * meaning. Compatibility: a new field would not work as the mark, because a primary on version 0.2.0 would not notice
- * it.
+ * meaning.
  */
 function withMark(record: EpochRecord): EpochRecord {
   return { ...record, ends: [...record.ends, ...record.ends.slice(-1)].slice(-MAX_ENDS) };

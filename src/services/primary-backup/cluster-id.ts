@@ -4,7 +4,7 @@ import type { PrimaryBackupState } from './state.ts';
 
 /**
  * The id of this member's cluster, final or proposed. The stored value (the stamp) is negative while the id is only
- * proposed. A new journal has none. Compatibility: neither has a journal from version 0.2.0.
+ * proposed. A new journal has none. Stored format: neither has a journal from version 0.2.0.
  */
 export function clusterIdOf(state: PrimaryBackupState): string | undefined {
   return stampOf(state) === 0 ? undefined : formatClusterId(Math.abs(stampOf(state)));

@@ -92,7 +92,7 @@ export function parseRecord(text: string): EpochRecord | undefined {
   const isValidInSyncSet = new Set(inSync).size === inSync.length && inSync.includes(primary);
   const isValid = isValidInSyncSet && copies >= 1 && copies <= inSync.length;
   if (!isValid) return undefined;
-  // Compatibility: version 0.2.0 ignores these fields, and drops them when it writes.
+  // Stored format: a record of version 0.2.0 lacks these fields.
   return {
     ...record,
     ...parseFields<{ changes: number }>(value, { changes: count }),

@@ -10,7 +10,7 @@ export const rows: ClosingRows = { ...replication, ...services, ...traffic };
 const EXEMPT = {
   'it is the class that a function with a row returns': 'BalancedFetch Coordinator MergeReplica',
   'it is a building block of the nodes that have rows': `ChannelDriver Driver
-    Proposals WaitingQueue`,
+    WaitingQueue`,
   'it has no calls that wait, and only unsubscribes or closes files': `Distances HealthGate memorySegmentFiles
     openJournalBackup`,
   'it adds a TCP transport to a client that has a row': 'connect connectJobs connectStore connectStreams',

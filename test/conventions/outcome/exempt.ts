@@ -100,7 +100,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     ServiceRegistration.update`,
   'only calls a method that has a row': `
     AsyncPrimaryBackupNode.promote AsyncPrimaryBackupNode.propose CommitOperator.settle Fleet.abort
-    LeaderRoute.propose PrimaryBackupNode.propose Proposals.propose
+    LeaderRoute.propose
     Registration.drain Replica.ask StateClient.ask`,
   'one request; each error after it is sent has the outcome `unknown`, or is a refusal of the request': `
     AgentClient.abort AsyncPrimaryBackupNode.transferLeadership ClusterCalls.transferLeadership

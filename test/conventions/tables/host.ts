@@ -47,7 +47,6 @@ export default {
           },
         },
       },
-      Proposals: { make: PART, waits: { propose: PART } },
       ChannelDriver: { make: PART },
       checkpoint: { make: PART },
       Driver: { make: PART },

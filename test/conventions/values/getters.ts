@@ -146,7 +146,7 @@ export const EXEMPT_GENERICS: Readonly<Record<string, string>> = {
     TwoLevels SessionTable CookieSessions ConnectionLimits`,
   'the type parameter is the source of metrics or events': `logEvents raftMetrics counter gauge histogram collector`,
   'a building block for custom nodes, which passes on its owner’s values': `
-    BaseMachine ChannelDriver Driver Proposals LeaderRoute`,
+    BaseMachine ChannelDriver Driver LeaderRoute`,
   'commands are bytes, and the result comes from the local state machine; see the row of withSessions': `
     RaftNode ZabNode MultiPaxosNode PrimaryBackupNode AsyncPrimaryBackupNode`,
   'it runs the code of another row': `

@@ -1,13 +1,9 @@
 import type { EarlyMessage } from '../../../src/replication/consensus/leader-log/reorder-buffer.ts';
 import { MAX_INFLIGHT_MESSAGES, type SendWindow } from '../../../src/replication/consensus/send-window.ts';
 
-/**
- * The flow control of one start of a simulated server. A fifth of the seeds have none, which is the machines' default.
- * In another fifth every other start has none, as in a cluster whose hosts are being upgraded. A third of the seeds
- * claim an ordered network, although it reorders.
- */
-export function flowControlOf(seed: number, start: number): { flowControl: boolean; ordered: boolean } {
-  return { flowControl: seed % 5 === 4 ? start % 2 === 0 : seed % 5 !== 2, ordered: seed % 3 === 0 };
+/** The flow control of a simulated server. A third of the seeds claim an ordered network, although it reorders. */
+export function flowControlOf(seed: number): { ordered: boolean } {
+  return { ordered: seed % 3 === 0 };
 }
 
 interface FlowState {

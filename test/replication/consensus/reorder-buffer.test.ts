@@ -4,9 +4,9 @@ import type { LeaderLogMessage } from '../../../src/replication/consensus/leader
 
 const configuration = configurationOf(['a', 'b'].map((id) => ({ id, address: null })));
 
-function follower(ordered = false, flowControl = true) {
+function follower(ordered = false) {
   const state = initialState({ id: 'b' });
-  const machine = create({ id: 'b', flowControl, ordered }, state);
+  const machine = create({ id: 'b', ordered }, state);
   /** The offsets that the follower has acknowledged. */
   const replies: number[] = [];
   /** Whether each of those replies allows the leader to send several chunks at once. */
@@ -67,10 +67,6 @@ describe('appends that arrive early', () => {
     expect([append(3), append(2)]).toEqual([1, 2]);
   });
 
-  it('are dropped without `flowControl`', () => {
-    const { append } = follower(false, false);
-    expect([append(3), append(2)]).toEqual([1, 2]);
-  });
 
   it('are dropped in a new term', () => {
     const { append } = follower();
@@ -139,11 +135,11 @@ describe('a stale out-of-order message', () => {
   });
 });
 
-it.each([true, false])('a follower asks for pipelined chunks only with `flowControl` (%s)', (flowControl) => {
-  const { chunk, consumed, pipelined } = follower(false, flowControl);
+it('a follower asks for pipelined chunks', () => {
+  const { chunk, consumed, pipelined } = follower();
   chunk(0);
   consumed(1);
-  expect(pipelined).toEqual([flowControl]);
+  expect(pipelined).toEqual([true]);
 });
 
 it.each([

@@ -5,7 +5,7 @@ const TUNING = { electionTimeoutMs: 10_000, maxInflightBytes: 8e6 };
 
 /** A leader that sends one entry per append. A heartbeat takes 10 ms, and the first resend timeout is about 50 ms. */
 function leader(options: ServerOptions = {}, ordered = false): Server {
-  return new Server('a', { ...TUNING, flowControl: true, ordered, maxAppendBytes: 1, ...options });
+  return new Server('a', { ...TUNING, ordered, maxAppendBytes: 1, ...options });
 }
 
 function reject(server: Server, prevLogIndex: number, conflictIndex: number, round = 0): StepResult {

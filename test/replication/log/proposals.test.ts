@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.ts';
-import { Proposals } from '../../../src/entries/host.ts';
+import { Proposals } from '../../../src/replication/log/proposals.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 
 /** Wraps `Proposals`, with the test acting as the protocol machine. */

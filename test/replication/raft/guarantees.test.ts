@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Proposals } from '../../../src/entries/host.ts';
+import { Proposals } from '../../../src/replication/log/proposals.ts';
 import { withSessions } from '../../../src/entries/host/sessions.ts';
 import { initialState, replay, type RaftMessage } from '../../../src/entries/raft.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';

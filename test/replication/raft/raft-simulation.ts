@@ -196,7 +196,7 @@ export class LogCluster implements SimulatedProtocol<
       seed,
       incarnation,
       electionPriority,
-      ...flowControlOf(seed, incarnation),
+      ...flowControlOf(seed),
       ...this.scenario.options,
     };
     const state = protocol.initialState(options);

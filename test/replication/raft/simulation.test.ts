@@ -17,8 +17,7 @@ describe('Raft in simulation', () => {
   it('produces the same trace on every Node version', () => {
     const events: string[] = [];
     const scenario = scenarioOf({ seed: 3 });
-    const withDefaults = { ...scenario, options: { ...scenario.options, flowControl: false } };
-    const { trace } = runScenario(withDefaults, raft, (event) => events.push(formatEvent(event)));
+    const { trace } = runScenario(scenario, raft, (event) => events.push(formatEvent(event)));
     const text = hashKey128(events.join('\n'));
     expect({ events: events.length, text, trace }).toMatchInlineSnapshot(`
       {

@@ -54,7 +54,7 @@ export function multiPaxos(options: MultiPaxosModelOptions): MultiPaxosModel {
   return {
     nodes: MEMBERS,
     initialState: (id) => bootstrap(module, id),
-    create: (id, state) => module.createMultiPaxos({ id, flowControl: true }, state),
+    create: (id, state) => module.createMultiPaxos({ id }, state),
     replay: module.replayMultiPaxos,
     network: options.network ?? { maxInFlight: 3 },
     crashes: options.crashes ?? 0,

@@ -109,10 +109,7 @@ export function primaryBackup(options: PrimaryBackupModelOptions): PrimaryBackup
     },
     create: (id, state) => {
       if (!isHost(state)) return new RecordStore(state, options.storeFaults ?? 0);
-      const machine = module.create(
-        { id, acks, incarnation: state.run, flowControl: true, ordered: true },
-        state.member,
-      );
+      const machine = module.create({ id, acks, incarnation: state.run, ordered: true }, state.member);
       return new Host(machine, state, id === members[0] && state.run === 0);
     },
     replay: (state, record) => {

@@ -158,7 +158,6 @@ export function raft(options: RaftModelOptions): RaftModel {
     id,
     preVote: false,
     checkQuorum: false,
-    flowControl: true,
     ordered: options.network?.ordered ?? false,
   });
   return {

@@ -25,8 +25,6 @@ import { openFailure } from './system-failure.ts';
  *
  * - Your own replicated states are distinguished only by `group` or `cluster`. Give each its own `cluster`, so that
  *   swapped directories are refused.
- * - If you set a new `group` for a state, a store or jobs, it starts empty alongside the old one. It is refused only if
- *   the directory belongs to another part.
  * - A journal that you open yourself may be shared, so a node with a new `group` starts empty alongside the others.
  * - Members of states, stores, jobs and streams refuse the directory of another part or group. Restored directories
  *   have no `part.json`, so only their groups are compared.

@@ -27,8 +27,8 @@ export function takeCommitMarker(state: LeaderLogState): Introduced | null {
 }
 
 /**
- * Restores the commit marker after the journal is replayed. Ignores the marker if its log entry was replaced by an
- * older library version, which does not know about markers.
+ * Restores the commit marker after the journal is replayed. Stored format: a release without markers may have replaced
+ * the marked entry, so the marker counts only if its term matches.
  */
 export function restoreCommitMarker(state: LeaderLogState): void {
   const marker = commitMarker.read(state);

@@ -27,7 +27,7 @@ export function packResult(result: unknown, maxMessageBytes: number): PackedResu
   );
 }
 
-/** Returns `undefined` if the reply has no valid result. Compatibility: a leader of release 1.0 sends none. */
+/** Returns `undefined` if the reply has no valid result. */
 export function unpackResult(body: unknown): PackedResult | undefined {
   if (typeof body !== 'object' || body === null) return undefined;
   return tryOrUndefined(() => (unpackBuffers(body), body));

@@ -1,5 +1,5 @@
 /**
- * The leader's answers to forwarded proposals. A proposal that carries a ticket is answered twice: with a receipt when
+ * The leader's answers to forwarded proposals. A proposal is answered twice: with a receipt when
  * its entry is appended, and with a reply when the leader has applied it. Both travel in batches, so that thousands of
  * answers do not fill the send queue.
  */
@@ -11,9 +11,6 @@ import { trySend, type Channel, type ChannelListener, type DropReason } from '..
 import type { Envelope } from '../../../io/requests/request-envelope.ts';
 import type { Position } from '../joining.ts';
 import { PositionedBody } from './forwarding-channel.ts';
-
-/** A reply to a follower that understands batches. */
-export class BatchedBody extends PositionedBody {}
 
 type Receipt = readonly [run: number, ticket: number, term: number, index: number];
 type Reply = readonly [run: number, id: number, term: number, index: number, body: unknown];
@@ -75,7 +72,7 @@ export class AnswerChannel implements Channel {
 
   trySend(to: NodeId, message: unknown): DropReason | null {
     const envelope = message as Envelope;
-    if (envelope.type === 'reply' && envelope.body instanceof BatchedBody) {
+    if (envelope.type === 'reply' && envelope.body instanceof PositionedBody) {
       const { term, index, body } = envelope.body;
       this.sendAnswer(to, [envelope.run, envelope.id, term, index, body]);
       return null;

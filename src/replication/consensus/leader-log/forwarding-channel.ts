@@ -4,15 +4,14 @@ import { trySend, type Channel } from '../../../base/core/transport.ts';
 
 /**
  * A body with a log position. A reply has the entry's term and index. A request has the leader's term, and as its index
- * a ticket, which the leader's receipt repeats. Compatibility: followers of release 1.0 send the ticket 0, and get no
- * receipt.
+ * a ticket, which the leader's receipt repeats.
  */
 export class PositionedBody {
   readonly body: unknown;
   readonly term: number;
   readonly index: number;
 
-  constructor(body: unknown, term: number, index = 0) {
+  constructor(body: unknown, term: number, index: number) {
     this.body = body;
     this.term = term;
     this.index = index;
@@ -20,8 +19,7 @@ export class PositionedBody {
 }
 
 /**
- * Lets requests and replies carry a {@link PositionedBody}. The position travels in extra fields of the envelope, which
- * older versions ignore, so members need not negotiate a format.
+ * Lets requests and replies carry a {@link PositionedBody}. The position travels in extra fields of the envelope.
  */
 export function withPositions(channel: Channel): Channel {
   return {

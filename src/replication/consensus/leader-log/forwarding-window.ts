@@ -13,9 +13,6 @@ const DEFAULT_MAX_BYTES = 16 * 1024 * 1024;
 /** The share of an election timeout for which requests may queue on the link. */
 const QUEUE_SHARE = 0.3;
 
-/** The round trips in which the limit grows to its maximum, and the last proposal is then committed. */
-const GROWTH_ROUND_TRIPS = 10;
-
 /** The state of the window just after a request was sent. */
 export interface Mark {
   /** The bytes of all requests up to this one. */
@@ -35,7 +32,6 @@ export interface Mark {
  */
 export class ForwardingWindow {
   readonly #electionTimeoutMs: number;
-  readonly #callTimeoutMs: number;
   readonly #maxBytes: number;
   #limit = INITIAL_BYTES;
   /** A second limit, which keeps space in a send queue that has been full. */
@@ -49,16 +45,10 @@ export class ForwardingWindow {
   #baseOneWayMs: number | undefined;
   /** The factor by which the limit is raised while acknowledgements queue on their way back, as behind a snapshot. */
   #stretch = 1;
-  /** Whether requests have ever queued on the link for too long. */
-  #hasCongested = false;
   #lastDelayMs = 0;
   #waitingSince = 0;
 
-  constructor(
-    options: Pick<ResolvedLeaderLogOptions, 'electionTimeoutMs' | 'maxInflightBytes'>,
-    callTimeoutMs: number,
-  ) {
-    this.#callTimeoutMs = callTimeoutMs;
+  constructor(options: Pick<ResolvedLeaderLogOptions, 'electionTimeoutMs' | 'maxInflightBytes'>) {
     this.#electionTimeoutMs = options.electionTimeoutMs;
     this.#maxBytes = Math.max(DEFAULT_MAX_BYTES, 2 * options.maxInflightBytes);
   }
@@ -70,17 +60,11 @@ export class ForwardingWindow {
   /** Whether a command of this size may be sent. An empty window takes any size. */
   hasCapacity(bytes: number): boolean {
     const { inflightBytes } = this;
-    const limit = this.#skipsGrowth() ? Infinity : this.#limit * this.#stretch;
+    const limit = this.#limit * this.#stretch;
     return (
       inflightBytes === 0 ||
       inflightBytes + (bytes + REQUEST_BYTES) / 2 <= Math.min(limit, this.#queueLimit, this.#maxBytes)
     );
-  }
-
-  /** Whether proposals would time out while the limit grows, although the link may be fast enough for them. */
-  #skipsGrowth(): boolean {
-    const growthMs = GROWTH_ROUND_TRIPS * this.#baseDelayMs;
-    return !this.#hasCongested && growthMs < Infinity && growthMs > this.#callTimeoutMs;
   }
 
   sent(bytes: number, now: number): Mark {
@@ -140,7 +124,6 @@ export class ForwardingWindow {
     const extraMs = delayMs - this.#baseDelayMs;
     const queueMs = oneWayMs === undefined ? extraMs : clamp(oneWayMs - this.#baseOneWayMs!, 0, extraMs);
     const allowedMs = QUEUE_SHARE * this.#electionTimeoutMs;
-    this.#hasCongested ||= queueMs > allowedMs;
     const targetMs = this.#baseDelayMs + allowedMs;
     const provenBytes = (inflightBytes / delayMs) * targetMs;
     // A short queue does not lower the limit: the link may be faster than this follower has needed.

@@ -21,11 +21,11 @@ import {
  * the backup does not contain. To avoid reusing those indexes, the first member of the new cluster applies its log and
  * stores a snapshot at a much higher index, derived from the wall clock, before it takes part. The other members cannot
  * be elected without the first member (see `seedNewCluster`), and receive that snapshot. So only one member's clock
- * matters, and older library versions can read the result, which is an ordinary snapshot.
+ * matters, and the result is an ordinary snapshot.
  */
 
 /** Options of {@link jumpAfterRestore}. */
-export interface JumpOptions extends LogOptions {
+export interface JumpOptions {
   readonly journal: Journal;
   readonly group: string;
   readonly protocol: ProtocolName;
@@ -65,7 +65,7 @@ export async function jumpAfterRestore(state: LeaderLogState, options: JumpOptio
 }
 
 /**
- * Whether this member has never started an election. An older library version that does not skip indexes may already
+ * Whether this member has never started an election. Stored format: a release that did not skip indexes may already
  * have run on this journal and held an election. It is then too late to skip, because other members may have entries at
  * the old indexes.
  */

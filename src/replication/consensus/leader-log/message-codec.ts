@@ -23,8 +23,8 @@ const WITH_TERM = 8;
 
 /**
  * Creates the codec for a log's channel. Appends and their replies use the binary format above, which copies each entry
- * once and adds a few bytes to it. All other messages use MessagePack. Compatibility: so does a reply with
- * `appliedIndex`, because older versions ignore unknown fields there.
+ * once and adds a few bytes to it. All other messages use MessagePack. So does a reply with `appliedIndex`,
+ * which has no place in the binary format.
  */
 export function leaderLogCodec(): Codec {
   return new LogCodec<LeaderLogMessage>(writeMessage, readMessage);

@@ -95,8 +95,8 @@ export interface InstallSnapshotReply {
   /** Whether the follower has durably stored its state up to `lastIncludedIndex`. */
   readonly installed: boolean;
   /**
-   * Set if the follower keeps chunks that arrive early, so that several may be in flight. Compatibility: versions up to
-   * 0.4 do not.
+   * Says that the follower keeps chunks that arrive early, so that several may be in flight. Previous release: a leader
+   * sends one chunk at a time without it.
    */
   readonly pipelined?: true;
 }

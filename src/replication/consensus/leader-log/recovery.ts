@@ -30,7 +30,6 @@ export async function recover<State extends LeaderLogState>(
     journal,
     group,
     stateMachine,
-    log: options.log,
     headers: snapshotHeader,
     replaySnapshot(header) {
       replaySnapshot(state, header);

@@ -13,7 +13,7 @@ import type { SnapshotHeader } from './commands.ts';
 import type { LogEntry, MultiPaxosRecord } from './entry.ts';
 import type { Accept, Accepted, MultiPaxosMessage } from './messages.ts';
 import type { QuorumsGuard } from './quorums-guard.ts';
-import { currentMembership, storedIndex, type MultiPaxosState } from './state.ts';
+import { storedIndex, type MultiPaxosState } from './state.ts';
 import { entryAt, storedBallotAt, locateVotes } from './vote-log.ts';
 
 function isCurrentReply({ role, ballot }: MultiPaxosState, message: MultiPaxosMessage): message is Accepted {
@@ -24,10 +24,7 @@ function isCurrentReply({ role, ballot }: MultiPaxosState, message: MultiPaxosMe
  * The predicates with which `ClusterGate`, which keeps different clusters apart, classifies Multi-Paxos messages.
  * `provesLoss` detects a message which shows that this node has lost its journal.
  */
-export function createSenderChecks(
-  state: MultiPaxosState,
-  optionGuard: QuorumsGuard,
-): SenderChecks<MultiPaxosMessage> {
+export function createSenderChecks(state: MultiPaxosState, optionGuard: QuorumsGuard): SenderChecks<MultiPaxosMessage> {
   return {
     isLeader: (message) =>
       message.type === 'accept' && state.admitted && compareBallots(message.ballot, state.promised) >= 0,

@@ -16,7 +16,7 @@ export interface Prepare {
   readonly from: number;
   /**
    * Makes this a pre-vote, which changes nothing on the acceptor. A `request` asks whether the acceptor would promise.
-   * If so, the acceptor sends the message back as `granted`. An acceptor that ignores this field promises at once.
+   * If so, the acceptor sends the message back as `granted`.
    */
   readonly preVote?: 'request' | 'granted';
 }
@@ -52,7 +52,6 @@ export interface Accept {
   readonly round: number;
   /**
    * The index and ballot of a chosen entry that the leader has compacted, for the receiver to compare with its log.
-   * Compatibility: versions up to 0.2.0 ignore it.
    *
    * @internal
    */

@@ -54,7 +54,7 @@ export function resolveNodeOptions<Result>(
   const channel = options.transport.channel(node.group, { codec: multiPaxosCodec(), hasFlowControl: true });
   const maxAcceptBytes = resolveSizeOption('maxAcceptBytes', options, paxos, maxPayloadBytes(channel));
   const { ordered } = channel.supports;
-  return { ...node, paxos: { ...paxos, maxAcceptBytes, flowControl: true, ordered }, channel };
+  return { ...node, paxos: { ...paxos, maxAcceptBytes, ordered }, channel };
 }
 
 type Quorums = ResolvedMultiPaxosOptions['quorums'];

@@ -65,7 +65,10 @@ function writeVote({ ballot, chosenIndex, entry }: VoteRecord): void {
  * @param onMetadata - gets each record other than a vote, with the fields that the parser drops
  * @throws MalformedError if the data is not a record that this version knows
  */
-export function decodeRecord({ index, data }: JournalRecord, onMetadata?: (decoded: unknown) => void): MultiPaxosRecord {
+export function decodeRecord(
+  { index, data }: JournalRecord,
+  onMetadata?: (decoded: unknown) => void,
+): MultiPaxosRecord {
   const decoded = index > 0 ? undefined : codec.decode(data);
   const record = index > 0 ? readVote(index, data) : parseKind(decoded, PARSERS);
   if (record === undefined)

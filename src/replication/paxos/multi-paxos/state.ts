@@ -159,9 +159,9 @@ export interface PeerState {
   toldChosen: number;
   /** The last index of each unanswered message that carries entries that are already chosen, in ascending order. */
   catchingUp?: number[];
-  /** @internal The send window of the entries, with `flowControl`. */
-  window?: SendWindow;
-  /** @internal With `flowControl`: the last heartbeat round before `acceptedIndex` advanced. */
+  /** @internal The send window of the entries. */
+  window: SendWindow;
+  /** @internal The last heartbeat round before `acceptedIndex` advanced. */
   advancedInRound?: number;
   /** The index of an entry that the member lacks and that is too large to send; 0 for none. */
   tooLarge?: number;

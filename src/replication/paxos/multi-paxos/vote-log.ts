@@ -154,19 +154,15 @@ const NEARBY_RUNS = 1024;
  * may cover many runs. It begins with the vote for `index`, so even the shortest answer makes progress. It holds only
  * the last votes of evicted entries, so no answer can contain a value that was replaced or is not chosen.
  */
-export function spanToRead(
-  log: VoteLog,
-  index: number,
-  nearbyRuns = NEARBY_RUNS,
-): { readonly from: number; readonly to: number } {
+export function spanToRead(log: VoteLog, index: number): { readonly from: number; readonly to: number } {
   const { runs, firstIndex, memoryFrom } = log;
   const position = runAt(runs, index);
   const from = numberIn(runs[position]!, index);
   // For each nearby run: its first number, and the number after its last.
   const ends = new Map<number, number>();
   const endOf = (at: number): number => numberIn(runs[at]!, Math.min(runs[at + 1]?.index ?? Infinity, memoryFrom));
-  const limit = Math.min(runAt(runs, memoryFrom - 1), position + nearbyRuns);
-  for (let at = Math.max(0, position - nearbyRuns); at <= limit; at++) {
+  const limit = Math.min(runAt(runs, memoryFrom - 1), position + NEARBY_RUNS);
+  for (let at = Math.max(0, position - NEARBY_RUNS); at <= limit; at++) {
     if (runs[at]!.index >= firstIndex) ends.set(runs[at]!.number, endOf(at));
   }
   let end = endOf(position);

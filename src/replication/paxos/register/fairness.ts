@@ -37,7 +37,6 @@ export function claimPriority(context: Context, round: Round): number {
   if (!isContended || !round.batch.some(({ kind }) => kind === 'change' || kind === 'delete')) return 0;
   const waitedMs = Math.max(Math.floor(context.now - waitingSince(context, round)), 0);
   // A claim that has not helped for this long is hopeless, and would only hold up the nodes that pause.
-  // Compatibility: a node of an older release never pauses.
   return waitedMs >= turnMs(context.options) && waitedMs <= 2 * maxPauseMs(context.options) ? waitedMs : 0;
 }
 

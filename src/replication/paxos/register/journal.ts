@@ -26,11 +26,7 @@ function encode(record: RegisterRecord, guard?: OptionGuard): Uint8Array {
 }
 
 /** Encodes records for the journal of a group. */
-export function encodeRecords(
-  group: string,
-  records: readonly RegisterRecord[],
-  guard?: OptionGuard,
-): JournalRecord[] {
+export function encodeRecords(group: string, records: readonly RegisterRecord[], guard?: OptionGuard): JournalRecord[] {
   return records.map((record) => ({ group, index: 0, data: encode(record, guard) }));
 }
 

@@ -22,7 +22,7 @@ export interface Accepted {
   readonly applied: Readonly<Record<string, number>>;
   /**
    * The results of the clients' last changes, oldest first. A reply without `value` equals the register's value.
-   * Compatibility: nodes before version 0.4 drop this field.
+   * Stored format: content that was written before version 0.4 lacks this field.
    */
   readonly replies?: readonly { readonly client: string; readonly value?: unknown }[];
 }

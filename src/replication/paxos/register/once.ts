@@ -47,7 +47,7 @@ export class ClientTable {
       if (name.startsWith(CLIENT_PREFIX)) this.#sequences.set(name.slice(CLIENT_PREFIX.length), last);
       else this.#proposers[name] = last;
     }
-    // Compatibility: content written before version 0.4 has no cached `replies`. In that case, treat the current value
+    // Stored format: content written before version 0.4 has no cached `replies`. In that case, treat the current value
     // as the most recent client's result. The other clients' results are unknown.
     for (const reply of replies ?? this.#newestClients(1).map((client) => ({ client })))
       this.#replies.set(reply.client, 'value' in reply ? reply.value : value);

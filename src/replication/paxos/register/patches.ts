@@ -13,14 +13,14 @@ import { MAX_APPLIED } from './parse.ts';
 const MIN_RECORDS = 16;
 
 /**
- * How many patches may be sent to a member after it last reported that it supports them. Compatibility: after that it
- * gets full proposals, because it may have been downgraded to version 0.4.0, which ignores patches.
+ * How many patches may be sent to a member after it last reported that it supports them. After that it
+ * gets full proposals, until it answers again.
  */
 export const PATCH_CREDIT = 64;
 
 /**
- * The placeholder for `applied` in a proposal with a patch. Compatibility: its key is deliberately invalid, so that a
- * node on version 0.4.0 drops the message instead of accepting an empty table.
+ * The placeholder for `applied` in a proposal with a patch. Its key is deliberately invalid, so that the
+ * proposal can never be accepted without its patch.
  */
 const APPLIED_PLACEHOLDER = { 'see patch': 0 };
 

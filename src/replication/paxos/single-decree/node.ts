@@ -189,7 +189,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
       parse: parsePaxosMessage,
       store: (writes) => {
         const marked = writes.map((record) => (record.type === 'identity' ? guard.mark(record) : record));
-const stored = journal.append(marked.map((record) => encodeRecord(group, record)));
+        const stored = journal.append(marked.map((record) => encodeRecord(group, record)));
         if (writes.some(({ type }) => type === 'chosen')) this.#compact(guard);
         return stored;
       },

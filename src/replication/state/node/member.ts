@@ -133,8 +133,8 @@ export interface MemberOptions<State extends AnyState = AnyState>
    * manager restarts it. `onError` or `log` gets the error first. Running handlers are not awaited, because the member
    * can no longer renew their leases or store their results.
    *
-   * @defaultValue `false`: with `onError` or a `failed` listener, the process keeps running with a dead member; without
-   * them, the failure is an uncaught exception
+   * @defaultValue `false`: the failure is an uncaught exception, which also ends the process, unless `node` has a `failed`
+   * listener or the program catches uncaught exceptions
    */
   readonly exitOnFailure?: boolean;
 }

@@ -52,7 +52,7 @@ export const logKind: Kind = {
       commands: createCommands(node),
       events: mergeEventSources(
         (listener) => absences.subscribe(listener),
-        ...(hasMethods<InspectedEmitter>(node, 'on', 'off', 'listenerCount') ? createEventSources(node) : []),
+        ...(hasMethods<InspectedEmitter>(node, 'on', 'off', 'listeners') ? createEventSources(node) : []),
       ),
       details: () => ({
         version: VERSION,

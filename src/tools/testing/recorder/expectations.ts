@@ -28,7 +28,8 @@ interface ExpectedSequence {
 /** Removes the cluster id from a message. The id is random, so it differs between a recording and its replay. */
 export function withoutClusterId(message: unknown): unknown {
   if (!Object.hasOwn(Object(message) as object, '$clusterId')) return message;
-  const { $clusterId: _id, $compact: _compact, ...rest } = message as Stamped;
+  // Stored format: recordings up to version 1.1.0 also have `$compact`.
+  const { $clusterId: _id, $compact: _compact, ...rest } = message as Stamped & { readonly $compact?: boolean };
   return rest;
 }
 

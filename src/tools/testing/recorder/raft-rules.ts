@@ -62,7 +62,7 @@ function followerRules(name: string, electionTypes: readonly string[], skippedTy
 function toComparable(message: RaftMessage, electionTypes: readonly string[]): unknown {
   if (electionTypes.includes(message.type) || message.type === 'introduction') return undefined;
   if (message.type === 'installSnapshotReply' && !message.installed) {
-    // Compatibility: version 0.4 has only these fields.
+    // Stored format: a recording of version 0.4 has only these fields.
     const { type, term, lastIncludedIndex, offset, installed } = message;
     return { type, term, lastIncludedIndex, offset, installed };
   }

@@ -40,7 +40,7 @@ export type RecordedEvent =
       readonly up: boolean;
     };
 
-/** The format version that this release writes. Compatibility: it also reads all earlier versions. */
+/** The format version that this release writes. All earlier versions are read too. */
 const VERSION = 1;
 
 /** The last line of a recording that reached a limit. */

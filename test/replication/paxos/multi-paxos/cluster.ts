@@ -105,10 +105,10 @@ export class MultiPaxosCluster implements Scenario<
     const paxos = this.#paxos;
     const { founders, options } = this.#setup;
     const nodeOptions = {
-      ...flowControlOf(options.seed ?? 0, ++this.#starts),
+      ...flowControlOf(options.seed ?? 0),
       ...options,
       id,
-      incarnation: this.#starts,
+      incarnation: ++this.#starts,
     };
     const state = paxos.initialMultiPaxosState(nodeOptions);
     state.firstCommand = FIRST_COMMAND;

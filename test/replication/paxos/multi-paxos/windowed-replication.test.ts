@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { createMultiPaxos, initialMultiPaxosState, replayMultiPaxos } from '../../../../src/entries/paxos/core.ts';
 import { bootstrapRecords, leaderOf, Member } from './script.ts';
 
-const OPTIONS = { id: 'a', electionTimeoutMs: 10_000, heartbeatIntervalMs: 10, maxAcceptBytes: 1, flowControl: true };
+const OPTIONS = { id: 'a', electionTimeoutMs: 10_000, heartbeatIntervalMs: 10, maxAcceptBytes: 1 };
 const ballot = { round: 1, proposer: 'a' };
 
 /** A leader that sends one entry per message. The functions return the indexes that it then sends to `b`. */
@@ -92,9 +92,6 @@ it('a leader resends an acknowledged entry if the reply to a later heartbeat lac
   expect([accept(1, 'b', 0), pass(10), accept(0), pass(100), pass(100)].flat()).toEqual([1]);
 });
 
-it.each([
-  ['a follower', () => new Member(bootstrapRecords(), { flowControl: true })],
-  ['a leader without `flowControl`', () => leaderOf()],
-])('%s ignores the report of a dropped message', (_, create) => {
-  expect(create().command({ type: 'unreachable', peer: 'b' }).messages).toEqual([]);
+it('a follower ignores the report of a dropped message', () => {
+  expect(new Member(bootstrapRecords()).command({ type: 'unreachable', peer: 'b' }).messages).toEqual([]);
 });

@@ -252,7 +252,7 @@ describe('a refused proposer', () => {
   it('backs off for a random delay whose maximum doubles after each refusal', () => {
     const longest = [0, 0, 0, 0];
     for (let seed = 0; seed < 200; seed++) {
-      const node = new ScriptedNode({ seed, backOffMs: 8 });
+      const node = new ScriptedNode({ seed, backoffMs: 8 });
       node.change('k', 'add', 1);
       node.stored();
       longest.forEach((most, i) => {
@@ -296,7 +296,7 @@ describe('a refused proposer', () => {
   });
 
   it('retries many registers that were refused together in only a few wake-ups', () => {
-    const node = new ScriptedNode({ backOffMs: 8 });
+    const node = new ScriptedNode({ backoffMs: 8 });
     const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
     for (const key of keys) node.change(key, 'add', 1);
     node.stored();

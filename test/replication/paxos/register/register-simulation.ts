@@ -134,7 +134,7 @@ class RegisterCluster implements SimulatedProtocol<
       quorums: this.#quorums,
       seed: this.#seed,
       repeatMs: 40,
-      backOffMs: 30,
+      backoffMs: 30,
       changeTimeoutMs: CLIENT_TIMEOUT_MS / 2,
       collectEveryMs: 200,
       maxMessageBytes: 1500,

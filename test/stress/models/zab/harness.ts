@@ -51,7 +51,7 @@ export function bootstrapState(id: NodeId, voters: readonly NodeId[]): zab.ZabSt
  * the step in which its timer fires.
  */
 export function createServer(options: zab.ZabOptions, state: zab.ZabState, { input, effects }: Bug = {}): Server {
-  const machine = zab.create({ flowControl: true, ...options, checkQuorum: state.timers.quorum === 0 }, state);
+  const machine = zab.create({ ...options, checkQuorum: state.timers.quorum === 0 }, state);
   return {
     get wakeAt() {
       return machine.wakeAt;

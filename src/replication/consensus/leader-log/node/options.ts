@@ -28,8 +28,8 @@ export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<R
    * leader's result. That needs plain data of up to 1 KiB; otherwise the call rejects with `proposal-lost`.
    *
    * A follower sends only as much as its link to the leader can carry. Further proposals wait in order. One rejects with
-   * `timeout` and the outcome `failed` once too little of its `callTimeoutMs` is left for a commit. A proposal is never
-   * sent twice, so it times out if the transport loses it.
+   * `timeout` and the outcome `failed` once too little of its `callTimeoutMs` is left for a commit. While the leader
+   * hands over, proposals wait for its successor. A proposal that the transport loses is not sent again, and times out.
    * @defaultValue `false`: callers learn the leader and then call it directly
    */
   readonly forwardProposals?: boolean;
@@ -87,7 +87,6 @@ export function resolveLeaderLogNodeOptions<
   const channel = options.transport.channel(channelName, { codec: leaderLogCodec(), hasFlowControl: true });
   const tuning = {
     ...machineOptions,
-    flowControl: true,
     ordered: channel.supports.ordered,
     maxAppendBytes: resolveSizeOption('maxAppendBytes', options, machineOptions, maxPayloadBytes(channel)),
     snapshotChunkBytes: resolveSizeOption('snapshotChunkBytes', options, machineOptions, maxPayloadBytes(channel)),

@@ -1,0 +1,69 @@
+import type { NodeId } from '../../../../base/core/node-id.ts';
+import { linkAbort, sleep } from '../../../../base/waiting/index.ts';
+import type { LeaderLogState } from '../state.ts';
+import type { ResolvedNodeOptions } from './options.ts';
+
+/** The leader that takes proposals, as far as the node `id` knows. */
+export function establishedLeader(
+  { leader, role }: Pick<LeaderLogState, 'leader' | 'role'>,
+  id: NodeId,
+): NodeId | null {
+  return leader === id && role !== 'leader' ? null : leader;
+}
+
+/**
+ * Tracks the short time without a leader that follows a handover, so that a follower's calls can wait for the successor.
+ * A leader that has fallen silent starts no such wait: nothing says that another can be elected.
+ */
+export class Succession {
+  readonly #options: ResolvedNodeOptions<unknown>;
+  readonly #state: LeaderLogState;
+  #hasRemoteLeader = false;
+  /** When the last handover began. */
+  #startedAt = -Infinity;
+  /** Aborts when a leader is known, or the node closes. */
+  #ended: AbortController | undefined;
+
+  constructor(options: ResolvedNodeOptions<unknown>, state: LeaderLogState) {
+    this.#options = options;
+    this.#state = state;
+  }
+
+  get #leftMs(): number {
+    return this.#startedAt + this.#options.tuning.electionTimeoutMs - this.#options.clock.now();
+  }
+
+  /** Whether the leader has handed over less than an election timeout ago, and its successor is not known yet. */
+  get isUnderWay(): boolean {
+    return this.#ended !== undefined && this.#leftMs > 0;
+  }
+
+  /** Call when the role, the term or the leader has changed. */
+  update(): void {
+    const { clock, tuning } = this.#options;
+    const leader = establishedLeader(this.#state, tuning.id);
+    if (leader !== null) this.close();
+    else if (this.#hasRemoteLeader && clock.now() - this.#state.leaderContact < tuning.electionTimeoutMs) {
+      this.#startedAt = clock.now();
+      this.#ended = new AbortController();
+    }
+    this.#hasRemoteLeader = leader !== null && leader !== tuning.id;
+  }
+
+  /** Waits for a handover to end. Returns whether a call that was made in `term` should be repeated. */
+  async awaitSuccessor(term: number, signal: AbortSignal | undefined): Promise<boolean> {
+    const { clock, tuning } = this.#options;
+    if (!this.isUnderWay) return this.#state.currentTerm > term && establishedLeader(this.#state, tuning.id) !== null;
+    const wait = new AbortController();
+    const unlink = linkAbort(wait, [signal, this.#ended!.signal]);
+    await sleep(clock, this.#leftMs, wait.signal).catch(() => {});
+    unlink();
+    return wait.signal.aborted;
+  }
+
+  /** Ends the waits. */
+  close(): void {
+    this.#ended?.abort();
+    this.#ended = undefined;
+  }
+}
