@@ -203,8 +203,8 @@ export function markEarly(window: SendWindow, start: number): void {
 }
 
 /**
- * Whether the member discarded an early message instead of buffering it, as members without flow control do. Such a
- * member's acknowledgement stops just before the early message.
+ * Whether the member discarded an early message instead of buffering it, as it does if its buffer is full,
+ * or if it takes its transport for ordered. Such a member's acknowledgement stops just before the early message.
  */
 export function detectDrop(window: SendWindow): boolean {
   const oldest = window.inflight[0];

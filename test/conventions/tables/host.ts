@@ -48,7 +48,6 @@ export default {
         },
       },
       ChannelDriver: { make: PART },
-      checkpoint: { make: PART },
       Driver: { make: PART },
     },
   },

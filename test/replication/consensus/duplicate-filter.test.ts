@@ -14,7 +14,7 @@ it('DuplicateFilter refuses an id that has left its window, and accepts later id
 function newFilter() {
   const filter = new DuplicateFilter();
   for (const term of [2, 3]) filter.leads(term);
-  return (id: number, term?: number, run = 1, from = 'b'): boolean => {
+  return (id: number, term: number, run = 1, from = 'b'): boolean => {
     try {
       filter.accept({ from, run, id }, term);
       return true;
@@ -32,18 +32,18 @@ it('DuplicateFilter accepts an id once per sender and incarnation', () => {
 
 it('`DuplicateFilter` refuses proposals from terms before this node first became leader', () => {
   const accepts = newFilter();
-  expect([accepts(1, 1), accepts(2, 2), accepts(3, 3), accepts(4)]).toEqual([false, true, true, true]);
+  expect([accepts(1, 1), accepts(2, 2), accepts(3, 3)]).toEqual([false, true, true]);
 });
 
 it('DuplicateFilter distinguishes a duplicate from a late proposal throughout its window', () => {
   const accepts = newFilter();
   for (let id = 2; id < 16_400; id++) accepts(id, 2);
-  expect([accepts(2), accepts(1, 2)]).toEqual([false, true]);
+  expect([accepts(2, 2), accepts(1, 2)]).toEqual([false, true]);
 });
 
 it('DuplicateFilter forgets the oldest ids and senders', () => {
   const accepts = newFilter();
   for (let run = 1; run <= 4097; run++) accepts(1, 2, run);
   for (let id = 2; id <= 2 * 16_384; id++) accepts(id, 2, 4097);
-  expect([accepts(1, 2, 2), accepts(1, undefined, 2), accepts(1, 2, 1)]).toEqual([false, true, true]);
+  expect([accepts(1, 2, 2), accepts(1, 2, 1)]).toEqual([false, true]);
 });

@@ -123,14 +123,6 @@ describe('a forwarded proposal', () => {
     expect(results.at(-1)).toBe('2100: line 2100');
   });
 
-  it('is applied locally before it resolves if the leader ignores the term, as older versions do', async () => {
-    const { cluster, node, notebook, transport } = await start(raft);
-    intercept(transport, CHANNEL, (_to, message, send) => (delete (message as { term?: number }).term, send()));
-    notebook.beforeApply = () => new Promise((resolve) => cluster.clock.after(20, resolve));
-    expect(await cluster.settled(node.propose(line('x')))).toBe('1: x');
-    expect(notebook.lines).toEqual(['x']);
-  });
-
   it('has an unknown outcome if it is delivered to a leader that has restarted', async () => {
     const { cluster, leader, node, transport } = await start(raft);
     let redeliver = (): unknown => null;

@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError, type Outcome } from '../../../src/base/core/errors.ts';
+import { OverloadedError, QuorateError, type Outcome } from '../../../src/base/core/errors.ts';
 import type { CallOptions } from '../../../src/io/requests/call-options.ts';
 import { packResult, unpackResult } from '../../../src/replication/consensus/leader-log/forwarded-result.ts';
 import { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.ts';
@@ -18,9 +18,11 @@ function follower(...commands: number[]) {
   const outcomes: unknown[] = [];
   const log = { index: 0, checkCommand() {}, onResults(_entries: unknown[], _results: unknown[]) {} };
   const forwarding = {
-    propose: (_leader: string, _term: number, { onReceipt }: { onReceipt: OnReceipt }) =>
+    propose: ({ onReceipt }: { onReceipt: OnReceipt }) =>
       new Promise((resolve, reject) => requests.push({ resolve, reject, onReceipt })),
-    awaitDrained: vi.fn(),
+    refuse() {
+      throw new OverloadedError('forwarded proposals', MAX_FORWARDED);
+    },
   };
   const clock = new VirtualClock();
   const timers = new CountingClock(clock);
@@ -31,12 +33,13 @@ function follower(...commands: number[]) {
     options as never,
     forwarding as never,
     log as never,
+    vi.fn(),
     reception as never,
   );
   function propose(command: number, callOptions?: CallOptions): void {
     const request = outcomes.push('pending') - 1;
     void proposals
-      .propose('a', 1, Uint8Array.of(command), callOptions)
+      .propose(Uint8Array.of(command), callOptions)
       .catch(({ code }: QuorateError) => code)
       .then((outcome) => (outcomes[request] = outcome));
   }
@@ -152,7 +155,7 @@ it('a follower keeps only the last `MAX_FORWARDED` results while replies are out
 });
 
 it('a follower refuses a proposal while `MAX_FORWARDED` are unanswered or wait to be applied', async () => {
-  const { forwarding, outcomes, propose, reply, apply } = follower();
+  const { outcomes, propose, reply, apply } = follower();
   for (let request = 0; request < MAX_FORWARDED; request++) propose(1);
   await reply(0, 1);
   propose(2);
@@ -160,7 +163,6 @@ it('a follower refuses a proposal while `MAX_FORWARDED` are unanswered or wait t
   propose(3);
   await nextTask();
   expect(outcomes.slice(MAX_FORWARDED)).toEqual(['overloaded', 'pending']);
-  expect(forwarding.awaitDrained.mock.calls).toEqual([['a']]);
 });
 
 it('a committed proposal is lost if a later reply names the same index', async () => {

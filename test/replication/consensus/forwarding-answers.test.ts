@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { DropReason } from '../../../src/base/core/transport.ts';
-import { AnswerChannel, BatchedBody } from '../../../src/replication/consensus/leader-log/forwarding-answers.ts';
+import { AnswerChannel } from '../../../src/replication/consensus/leader-log/forwarding-answers.ts';
+import { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import { CountingClock } from '../../io/driver/counting-clock.ts';
 
@@ -23,7 +24,7 @@ function leader() {
     return reason;
   }
   const channel = new AnswerChannel({ trySend } as never, { clock: timers, timeoutMs: 1000, onReceipt() {} });
-  const reply = (id: number, body: unknown = new BatchedBody(null, 1, id)) =>
+  const reply = (id: number, body: unknown = new PositionedBody(null, 1, id)) =>
     channel.trySend('b', { type: 'reply', run: 1, id, body });
   const receipt = (id: number) => channel.sendAnswer('b', [1, id, 1, id]);
   return { clock, timers, link, sent, channel, reply, receipt };

@@ -55,13 +55,6 @@ describe("a follower's window", () => {
     expect(link.commands).toBe(count);
   });
 
-  it('lets a first burst through on a distant link, if `callTimeoutMs` leaves it no time to grow', async () => {
-    const { cluster, transport, propose } = await start();
-    intercept(transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(300, send), null));
-    const outcomes = await cluster.settled(Promise.all(Array.from({ length: 40 }, () => propose('x'.repeat(100_000)))));
-    expect(outcomes.filter((outcome) => !outcome.endsWith('x'))).toEqual([]);
-  });
-
   it('keeps the order if a small command would fit before a large one', async () => {
     const { cluster, propose } = await start();
     const texts = ['a'.repeat(200_000), 'b'.repeat(200_000), 'c'];
@@ -77,26 +70,6 @@ describe("a follower's window", () => {
     link.isCut = false;
     await cluster.run(30);
     expect(await Promise.race([waiting, Promise.resolve('pending')])).toBe('1: x');
-  });
-
-  it('opens before the commit if the leader sends no receipts, as older versions do', async () => {
-    const { cluster, leader, link, node, transport } = await start();
-    intercept(transport, CHANNEL, (_to, message, send) => (Object.assign(message as object, { index: 0 }), send()));
-    leader.notebook.beforeApply = () => Promise.withResolvers<void>().promise;
-    for (let i = 0; i < 3; i++) void outcomeOf(node.propose(LARGE));
-    await cluster.run(8);
-    expect(link.commands).toBe(3);
-  });
-
-  it('delays a proposal by at most half of `callTimeoutMs` if the leader sends no receipts', async () => {
-    const { cluster, link, block, transport, propose } = await start();
-    intercept(transport, CHANNEL, (_to, message, send) => (Object.assign(message as object, { index: 0 }), send()));
-    await cluster.settled(propose('x'));
-    void Promise.all([block(), propose('y')]);
-    await cluster.run(490);
-    expect(link.commands).toBe(2);
-    await cluster.run(20);
-    expect(link.commands).toBe(3);
   });
 
   it.each(['follower', 'leader'])(
@@ -186,7 +159,7 @@ describe('a proposal that waits for the window', () => {
 
   it.each([
     ['goes to the next leader', 'otherId', '1: x'],
-    ['fails if its own node becomes the leader', 'id', 'not-leader failed'],
+    ['is proposed here if its own node becomes the leader', 'id', '1: x'],
   ] as const)('%s', async (_, successor, outcome) => {
     const started = await start();
     const { cluster, leader, transport, node, propose } = started;

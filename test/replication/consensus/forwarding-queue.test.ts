@@ -29,14 +29,20 @@ function follower(maxUncommittedBytes = 1000) {
     probe: vi.fn(() => new Promise(() => {})),
     awaitDrained: vi.fn(),
   };
-  const tuning = { id: 'b', electionTimeoutMs: 1000, maxInflightBytes: 1, maxUncommittedBytes };
+  const tuning = {
+    id: 'b',
+    electionTimeoutMs: 1000,
+    heartbeatIntervalMs: 100,
+    maxInflightBytes: 1,
+    maxUncommittedBytes,
+  };
   const queue = new ForwardingQueue(
     { clock, callTimeoutMs: 1000, tuning } as never,
     state as never,
     forwarding as never,
   );
   function propose(command = LARGE): void {
-    queue.propose('a', state.currentTerm, { command, options: undefined, onReceipt() {} }).catch(() => {});
+    queue.propose({ command, options: undefined, onReceipt() {}, onLeading() {} }).catch(() => {});
   }
   return { clock, state, requests, forwarding, propose };
 }
@@ -44,23 +50,15 @@ function follower(maxUncommittedBytes = 1000) {
 it('a proposal names the new term if the same leader was elected again', () => {
   const { state, requests, propose } = follower();
   propose();
+  requests[0]!.onReceipt({ term: 1, index: 1 }, () => {}, 0);
   state.currentTerm = 2;
   propose();
   expect(requests.map(({ term }) => term)).toEqual([1, 2]);
 });
 
-it('a waiting proposal goes to the last leader while no leader is known', () => {
-  const { state, requests, propose } = follower();
-  propose();
-  propose();
-  state.leader = null;
-  requests[0]!.onReceipt({ term: 1, index: 1 }, () => {}, 0);
-  expect(requests.map(({ to }) => to)).toEqual(['a', 'a']);
-});
-
 it.each([
   ['a refusal', 2, new RequestError('overloaded', '')],
-  ['`not-leader`', 2, new NotLeaderError(null)],
+  ['`not-leader`', 1, new NotLeaderError(null)],
   ['a lost connection', 2, new QuorateError('connection-lost', '')],
   ['a timeout', 1, new TimeoutError('the request', 1)],
 ])('after %s of the request that fills the window, %i requests have been sent', async (_, count, error) => {
@@ -80,7 +78,7 @@ it('a request that the transport has dropped takes no space in the window', () =
   expect(requests).toHaveLength(2);
 });
 
-it('the window holds back a proposal until its deadline if the leader sends receipts', async () => {
+it('the window holds back a proposal until its deadline', async () => {
   const { clock, requests, propose } = follower();
   propose(Uint8Array.of(1));
   requests[0]!.onReceipt({ term: 1, index: 1 }, () => {}, 0);
@@ -102,39 +100,32 @@ it.each([
   expect(forwarding.awaitDrained.mock.calls).toEqual([['a']]);
 });
 
-it('the window limits a distant link with a short `callTimeoutMs` once requests have queued on it', async () => {
-  const { clock, requests, propose } = follower();
-  const receive = (at: number) => requests[at]!.onReceipt({ term: 1, index: 0 }, () => {}, clock.now());
-  for (let i = 0; i < 3; i++) propose();
-  await clock.run(200);
-  receive(0);
-  expect(requests).toHaveLength(3);
-  await clock.run(700);
-  receive(2);
-  for (let i = 0; i < 10; i++) propose();
-  expect(requests).toHaveLength(4);
-});
-
-it('the window still limits a distant link after its queue has emptied', async () => {
-  const { clock, requests, propose } = follower();
-  const receiveLast = () => requests.at(-1)!.onReceipt({ term: 1, index: 0 }, () => {}, clock.now());
-  for (let i = 0; i < 3; i++) propose();
-  await clock.run(200);
-  receiveLast();
-  await clock.run(700);
-  receiveLast();
+it('a waiting proposal is kept while no leader is known, and goes to the next leader', async () => {
+  const { clock, state, requests, propose } = follower();
   propose();
-  await clock.run(200);
-  receiveLast();
-  for (let i = 0; i < 10; i++) propose();
-  expect(requests).toHaveLength(7);
+  propose();
+  state.leader = null;
+  requests[0]!.onReceipt({ term: 1, index: 1 }, () => {}, 0);
+  Object.assign(state, { leader: 'c', currentTerm: 2 });
+  await clock.run(100);
+  expect(requests.map(({ to }) => to)).toEqual(['a', 'c']);
 });
 
-it('the window holds at most 16 MiB on a distant link with a short `callTimeoutMs`', async () => {
+it.each([
+  ['transferring', 2],
+  ['closed', 1],
+])('a proposal that a leader refuses as `%s` is sent to that leader %i times', async (code, count) => {
   const { clock, requests, propose } = follower();
-  const mebibyte = new Uint8Array(1 << 20);
-  for (let i = 0; i < 30; i++) propose(mebibyte);
+  propose();
+  requests[0]!.reject(new RequestError(code, '', { outcome: 'failed' }));
+  await clock.run(500);
+  expect(requests).toHaveLength(count);
+});
+
+it('the window still limits commands whose transmission takes more than a tenth of `callTimeoutMs`', async () => {
+  const { clock, requests, propose } = follower();
+  for (let i = 0; i < 30; i++) propose(new Uint8Array(1 << 20));
   await clock.run(200);
   requests[0]!.onReceipt({ term: 1, index: 0 }, () => {}, clock.now());
-  expect(requests).toHaveLength(1 + 16);
+  expect(requests).toHaveLength(1 + 3);
 });

@@ -40,20 +40,17 @@ function server() {
   return { forwarding, host, gate, sent, receive };
 }
 
-it.each([
-  ['a term', 'its position and result', { term: 2, index: 0 }, { term: 3, index: 7, body: { result: 'result' } }],
-  ['no term', 'its result', {}, { body: 'result' }],
-])('once a forwarded proposal with %s is applied, the leader replies with %s', async (_has, _with, fields, reply) => {
+it('a leader answers a forwarded proposal with a receipt, and with its result once it is applied', async () => {
   const { gate, sent, receive } = server();
-  await receive({ body: command, ...fields });
-  expect(sent).toEqual([]);
+  await receive({ body: command, term: 2, index: 5 });
   gate.resolve();
   await nextTask();
-  expect(sent).toMatchObject([reply]);
+  expect(sent).toMatchObject([{ answers: [[1, 5, 3, 7]] }, { answers: [[1, 1, 3, 7, { result: 'result' }]] }]);
 });
 
 it.each([
   ['is not bytes', { body: 'text', term: 2 }, 'malformed'],
+  ['has no term', { body: command }, 'malformed'],
   ['was sent before its first term', { body: command, term: 1 }, 'proposal-lost'],
 ])('a leader refuses a proposal that %s', async (_, fields, code) => {
   const { sent, receive } = server();
@@ -74,21 +71,18 @@ it('a leader holds at most 4,096 long polls from followers that wait for capacit
 
 it('a follower forwards more proposals at a time than the default limit on pending requests', () => {
   const { forwarding, sent } = server();
-  for (let i = 0; i < 4097; i++) forwarding.propose('a', command).catch(() => {});
+  for (let i = 0; i < 4097; i++) forwarding.propose('a', new PositionedBody(command, 2, i)).catch(() => {});
   expect(sent).toHaveLength(4097);
 });
 
-it.each(['send', 'trySend'] as const)(
-  '`%s` sends a log position in fields beside the body, which older versions ignore',
-  (send) => {
-    const { channel, sent } = recordingChannel();
-    for (const body of [new PositionedBody('x', 2), 'y']) withPositions(channel)[send]!('a', { id: 1, body });
-    expect(sent).toStrictEqual([
-      { id: 1, body: 'x', term: 2, index: 0 },
-      { id: 1, body: 'y' },
-    ]);
-  },
-);
+it.each(['send', 'trySend'] as const)('`%s` sends a log position in fields beside the body', (send) => {
+  const { channel, sent } = recordingChannel();
+  for (const body of [new PositionedBody('x', 2, 0), 'y']) withPositions(channel)[send]!('a', { id: 1, body });
+  expect(sent).toStrictEqual([
+    { id: 1, body: 'x', term: 2, index: 0 },
+    { id: 1, body: 'y' },
+  ]);
+});
 
 it('a message without a valid term and index is delivered unchanged', () => {
   const { channel, listeners } = recordingChannel();

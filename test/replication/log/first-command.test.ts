@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { Transport } from '../../../src/entries/core.ts';
 import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.ts';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
@@ -12,30 +11,14 @@ type Open = (options: Options) => Promise<ReplicatedLog<string>>;
 
 const ids = ['a', 'b', 'c'];
 
-/** Wraps `open` so that the state machine has a `firstCommand` and, if given, peers announce `features`. */
-function withFirstCommand(open: Open, features?: readonly string[]): Open {
+/** Wraps `open` so that the state machine has a `firstCommand`. */
+function withFirstCommand(open: Open): Open {
   return ({ transport, stateMachine, ...options }) =>
     open({
       ...options,
-      transport: features === undefined ? transport : withPeerFeatures(transport, features),
+      transport,
       stateMachine: Object.assign(stateMachine, { firstCommand: () => line('begin') }),
     });
-}
-
-/** Wraps a transport so that its peers announce `features`. Adds a non-member peer that announces none. */
-function withPeerFeatures(transport: Transport, features: readonly string[]): Transport {
-  const status: Transport['status'] = () => {
-    const { peers, ...rest } = transport.status();
-    const all = peers.map((peer) => ({ ...peer, features }));
-    return { ...rest, peers: [...all, ...all.slice(0, 1).map((peer) => ({ ...peer, id: 'client', features: [] }))] };
-  };
-  return new Proxy(transport, {
-    get(target, name) {
-      if (name === 'status') return status;
-      const value: unknown = Reflect.get(target, name, target);
-      return typeof value === 'function' ? (value.bind(target) as unknown) : value;
-    },
-  });
 }
 
 describe.each<[string, Open]>([
@@ -86,19 +69,5 @@ describe.each<[string, Open]>([
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
     expect(leader.notebook.lines).toEqual(['begin', 'one']);
-  });
-
-  it.each([
-    ['is omitted if a connected member lacks the `first-command` feature', ['ping'], ['one']],
-    [
-      'is applied if all members have the `first-command` feature, even if a client lacks it',
-      ['ping', 'first-command'],
-      ['begin', 'one'],
-    ],
-  ])('%s', async (_title, features, lines) => {
-    const cluster = await startLogCluster(withFirstCommand(open, features), {});
-    const leader = await cluster.leader();
-    await write(cluster, leader, 'one');
-    expect(leader.notebook.lines).toEqual(lines);
   });
 });

@@ -85,18 +85,21 @@ async function contentsOf(journal: Journal): Promise<unknown[]> {
   return contents;
 }
 
-const pairs: [Protocol, Protocol, string][] = [
-  ['Raft', 'Zab', 'journal-mismatch'],
-  ['Zab', 'Raft', 'journal-mismatch'],
-  ['Multi-Paxos', 'Zab', 'journal-mismatch'],
-  ['Zab', 'Multi-Paxos', 'journal-mismatch'],
-  ['Raft', 'Multi-Paxos', 'malformed'],
-  ['Multi-Paxos', 'Raft', 'malformed'],
+const pairs: [Protocol, Protocol][] = [
+  ['Raft', 'Zab'],
+  ['Zab', 'Raft'],
+  ['Multi-Paxos', 'Zab'],
+  ['Zab', 'Multi-Paxos'],
+  ['Raft', 'Multi-Paxos'],
+  ['Multi-Paxos', 'Raft'],
 ];
 
-describe.each(pairs)('a log written by %s and opened with %s', (writer, reader, code) => {
+describe.each(pairs)('a log written by %s and opened with %s', (writer, reader) => {
   const group = 'shop';
-  const refusal = { code, message: expect.stringContaining(`was written by ${writer}, not by ${reader}`) };
+  const refusal = {
+    code: 'journal-mismatch',
+    message: expect.stringContaining(`was written by ${writer}, not by ${reader}`),
+  };
 
   it.each([false, true])('is rejected and left unchanged (checkpoint: %s)', async (hasCheckpoint) => {
     const journal = await writtenBy(writer, { group }, hasCheckpoint);
@@ -118,26 +121,16 @@ describe.each(pairs)('a log written by %s and opened with %s', (writer, reader, 
   });
 });
 
-it.each(pairs.filter((pair) => pair.includes('Zab')))(
+it.each(pairs)(
   'a journal written by %s cannot be opened by %s when both use their default group',
-  async (writer, reader, code) => {
+  async (writer, reader) => {
     const journal = await writtenBy(writer);
     const before = await contentsOf(journal);
     const message = expect.stringMatching(`written by ${writer}, not by ${reader}.*option group`);
-    await expect(openAlone(reader, journal)).rejects.toMatchObject({ code, message });
+    await expect(openAlone(reader, journal)).rejects.toMatchObject({ code: 'journal-mismatch', message });
     expect(await contentsOf(journal)).toEqual(before);
   },
 );
-
-it.each<[Protocol, Protocol, Partial<Options>]>([
-  ['Raft', 'Multi-Paxos', {}],
-  ['Multi-Paxos', 'Raft', {}],
-  ['Multi-Paxos', 'Raft', { group: 'zab' }],
-])('a journal written by %s can be opened by %s, as in version 0.1.0 (options %o)', async (writer, reader, more) => {
-  await using node = await openAlone(reader, await writtenBy(writer, more));
-  await node.ready!();
-  expect(await node.propose(line('new'))).toBe('1: new');
-});
 
 it.each(pairs)(
   'a %s cluster keeps committing and reports the mismatch when one member runs %s',
@@ -156,14 +149,13 @@ it.each(pairs)(
   },
 );
 
-it.each<[Protocol, Protocol]>([
-  ['Raft', 'Multi-Paxos'],
-  ['Multi-Paxos', 'Raft'],
-])('a journal written by %s causes a warning when %s starts an empty log in it', async (writer, reader) => {
-  const logged: unknown[][] = [];
-  const node = await openAlone(reader, await writtenBy(writer), {
-    log: (...args: unknown[]) => void logged.push(args),
-  });
-  await node.close();
-  expect(logged).toContainEqual(['warn', expect.any(String), { code: 'journal-mismatch' }]);
+it('a journal that has logs of Raft and Multi-Paxos in their default groups opens with both', async () => {
+  const journal = await writtenBy('Raft');
+  const other = await writtenBy('Multi-Paxos');
+  for await (const item of other.replay()) if (item.type === 'record') await journal.append([item.record]);
+  for (const protocol of ['Raft', 'Multi-Paxos'] as const) {
+    await using node = await openAlone(protocol, journal);
+    await node.ready!();
+    expect(await node.propose(line('new'))).toBe('2: new');
+  }
 });

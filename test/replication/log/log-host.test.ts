@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { NotReadyError, type LogNodeOptions } from '../../../src/entries/host.ts';
+import { uncaughtDuring } from '../raft/node-cluster.ts';
 import { line, startLogCluster, write, type MemberOptions } from './log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly stalledWriteMs?: number; readonly logMemoryBytes?: number };
@@ -54,11 +55,12 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(node.status().problems).toEqual([]);
   });
 
-  it('reports a disk failure, steps down and rejects `ready()`', async () => {
+  it('throws a disk failure despite `onError`, steps down and rejects `ready()`', async () => {
     const { cluster, node, journal, onError } = await start();
     await node.ready();
     journal.beforeAppend = () => Promise.reject(new Error('broken'));
-    await cluster.failure(node.propose(line('x')));
+    const uncaught = await uncaughtDuring(async () => void (await cluster.failure(node.propose(line('x')))));
+    expect(uncaught).toMatchObject([{ message: 'broken' }]);
     await expect(node.ready()).rejects.toThrow(NotReadyError);
     expect(node.status()).toMatchObject({ leader: null, problems: [{ reason: 'failed' }] });
     expect(onError).toHaveBeenCalledOnce();
@@ -100,29 +102,6 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     const { node } = await start();
     await expect(node.ready({ timeoutMs: Infinity })).resolves.toBeUndefined();
   });
-
-  it.each([
-    [true, []],
-    [false, ['first']],
-  ])(
-    'skips `firstCommand` only if a member on an older version is connected (connected: %s)',
-    async (connected, lines) => {
-      const openBesideOlder = (options: Options) => {
-        const status = options.transport.status.bind(options.transport);
-        const peers = [
-          { id: 'b', connected, features: [] },
-          { id: 'stranger', connected: true, features: [] },
-        ] as never;
-        options.transport.status = () => ({ ...status(), peers });
-        options.stateMachine.firstCommand = () => line('first');
-        return open(options);
-      };
-      const cluster = await startLogCluster<Node, Options>(openBesideOlder, { ids: ['a', 'b'] });
-      const leader = await cluster.leader();
-      await write(cluster, leader, 'x');
-      expect(leader.notebook.lines).toEqual([...lines, 'x']);
-    },
-  );
 
   it('times out adding an unresponsive voter, then accepts the next change', async () => {
     const { cluster, node } = await start({ callTimeoutMs: 50 });

@@ -31,19 +31,3 @@ it.each(['Raft', 'Multi-Paxos', 'Zab'])('a node of %s is a `LogNode`, with typed
   expect(learners).toContain('b');
   expect(node.status()).toMatchObject({ leader: 'a', learners: ['b'] });
 });
-
-it.each([
-  ['Multi-Paxos', 'Raft', MultiPaxosNode, RaftNode],
-  ['Raft', 'Multi-Paxos', RaftNode, MultiPaxosNode],
-] as const)('%s warns of a %s log in its journal only if no node runs on that log', async (_, __, Second, First) => {
-  for (const isRunning of [true, false]) {
-    const levels: string[] = [];
-    const options = soleMember((level) => void levels.push(level));
-    await using first = await First.open(options);
-    await first.ready();
-    if (!isRunning) await first.close();
-    await using second = await Second.open(options);
-    await second.ready();
-    expect(levels.includes('warn')).toBe(!isRunning);
-  }
-});

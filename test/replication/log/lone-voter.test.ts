@@ -112,7 +112,8 @@ describe.each(protocols)('%s: the only voter', (_, open) => {
     await cluster.stop('a');
     cluster.wipe('a');
     const leader = await cluster.leader();
-    const { node } = await cluster.start('a', { onError: () => {} });
+    const { node } = await cluster.start('a');
+    (node as unknown as RaftNode).on('failed', () => {});
     await cluster.run(500);
     expect(node.status().failed?.cause).toMatchObject({ code: 'journal-lost' });
     expect(await cluster.settled(leader.node.propose(line('one')))).toBe('1: one');

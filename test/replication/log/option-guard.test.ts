@@ -7,8 +7,8 @@ import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { ZabNode } from 'quorate/zab';
 
-type Parts = Pick<Parameters<typeof PaxosNode.open>[0], 'transport' | 'journal' | 'members' | 'clock' | 'log'>;
-type Open = (parts: Parts) => Promise<{ close(): Promise<void> }>;
+type Parts = Pick<Parameters<typeof PaxosNode.open>[0], 'transport' | 'journal' | 'members' | 'clock' | 'onError'>;
+type Open = (parts: Parts) => Promise<{ status(): { readonly admitted: boolean }; close(): Promise<void> }>;
 
 const stateMachine = { apply: (commands: readonly unknown[]) => commands };
 const fixed: Record<string, Open> = {
@@ -23,7 +23,7 @@ const logs: Record<string, Open> = {
 };
 
 /**
- * Returns a function that runs a, b and c with the given member lists and returns their warnings. Runs share journals.
+ * Returns a function that runs a, b and c with the given member lists and returns their errors. Runs share journals.
  */
 function cluster(open: Open, runMs = 300): (...lists: string[]) => Promise<string[]> {
   const journals = [0, 1, 2].map(() => new MemoryJournal());
@@ -31,22 +31,24 @@ function cluster(open: Open, runMs = 300): (...lists: string[]) => Promise<strin
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ clock });
     const lines: string[] = [];
-    const log = (_level: string, line: string): void => void lines.push(line);
+    const onError = (error: unknown): void => void lines.push(String(error));
     const opening = lists.map((list, at) => {
       const members = Object.fromEntries(Array.from(list, (id) => [id, null]));
-      return open({ transport: network.transport('abc'[at]!), journal: journals[at]!, members, clock, log });
+      return open({ transport: network.transport('abc'[at]!), journal: journals[at]!, members, clock, onError });
     });
-    const nodes = await Promise.all(opening);
+    const nodes = await Promise.all(opening.map((node) => node.catch(onError)));
     await clock.run(runMs);
-    for (const node of nodes) await node.close();
-    return lines.filter((line) => line.includes('differs from'));
+    if (lines.length > 0 && nodes.every((node) => node?.status().admitted)) lines.push('all take part');
+    for (const node of nodes) await node?.close();
+    return lines;
   };
 }
 
 describe.each(Object.entries({ ...fixed, ...logs }))('members of %s', (_, open) => {
-  it('warn once about a peer that starts with a different member list', async () => {
+  it('report once a peer that starts with a different member list', async () => {
     const lines = await cluster(open)('abc', 'abc', 'abcd');
     expect(lines.filter((line) => line.includes('of a (a, b, c) differs from that of c'))).toHaveLength(1);
+    expect(lines).not.toContain('all take part');
   });
 
   it('ignore the order of the member list, including across restarts', async () => {
@@ -55,14 +57,11 @@ describe.each(Object.entries({ ...fixed, ...logs }))('members of %s', (_, open) 
   });
 });
 
-it.each(Object.entries(fixed))(
-  'a member of %s warns when it restarts with a different member list',
-  async (_, open) => {
-    const run = cluster(open);
-    await run('abc', 'abc', 'abc');
-    expect(await run('a')).toEqual([expect.stringContaining('of a (a) differs from that of an earlier start')]);
-  },
-);
+it.each(Object.entries(fixed))('a member of %s refuses to restart with a different member list', async (_, open) => {
+  const run = cluster(open);
+  await run('abc', 'abc', 'abc');
+  expect(await run('a')).toEqual([expect.stringContaining('of a (a) differs from the value with which its journal')]);
+});
 
 const withQuorums: Record<string, (parts: Parts, quorums: FlexibleSystem) => ReturnType<Open>> = {
   Paxos: (parts, quorums) => PaxosNode.open({ ...parts, quorums }),
@@ -70,24 +69,53 @@ const withQuorums: Record<string, (parts: Parts, quorums: FlexibleSystem) => Ret
   'Multi-Paxos': (parts, quorums) => MultiPaxosNode.open({ ...parts, stateMachine, quorums: () => quorums }),
 };
 
-it.each(Object.entries(withQuorums))(
-  'a member of %s warns once when it restarts with different quorums',
-  async (name, open) => {
-    let phase2 = choose(2, 'c', 'b', 'a'); // the default, written in another way
-    const usual = { ...fixed, ...logs }[name]!;
-    const run = cluster(
-      (parts) => (parts.transport.id === 'c' ? open(parts, flexible({ phase2 })) : usual(parts)),
-      10_000,
-    );
-    expect(await run('abc', 'abc', 'abc')).toEqual([]);
-    phase2 = choose(1, 'a', 'b', 'c');
-    const lines = await run('abc', 'abc', 'abc');
-    expect(lines.filter((line) => line.includes('the option quorums of c differs'))).toHaveLength(1);
+it.each(Object.entries(withQuorums))('a member of %s refuses to restart with different quorums', async (name, open) => {
+  let phase2 = choose(2, 'c', 'b', 'a'); // the default, written in another way
+  const usual = { ...fixed, ...logs }[name]!;
+  const run = cluster(
+    (parts) => (parts.transport.id === 'c' ? open(parts, flexible({ phase2 })) : usual(parts)),
+    10_000,
+  );
+  expect(await run('abc', 'abc', 'abc')).toEqual([]);
+  phase2 = choose(1, 'a', 'b', 'c');
+  const lines = await run('abc', 'abc', 'abc');
+  expect(lines).toEqual([expect.stringContaining('the option quorums of c differs from the value')]);
+});
+
+it.each(Object.keys(withQuorums))('new members of %s report a peer with different quorums', async (name) => {
+  const quorumsOf = (id: string) => flexible({ phase2: choose(id === 'c' ? 1 : 2, 'a', 'b', 'c') });
+  const run = cluster((parts) => withQuorums[name]!(parts, quorumsOf(parts.transport.id)));
+  const lines = await run('abc', 'abc', 'abc');
+  expect(lines).toContainEqual(expect.stringContaining('quorums of a differs from that of c'));
+  expect(lines).not.toContain('all take part');
+});
+
+it.each(Object.entries(fixed))(
+  'a member of %s that has never taken part restarts with a corrected list',
+  async (_, open) => {
+    const run = cluster(open);
+    await run('abx');
+    expect([await run('abc', 'abc', 'abc'), await run('abc', 'abc', 'abc')]).toEqual([[], []]);
   },
 );
 
-it.each(['Paxos', 'registers'])('new members of %s warn about a peer with different quorums', async (name) => {
-  const quorumsOf = (id: string) => flexible({ phase2: choose(id === 'c' ? 1 : 2, 'a', 'b', 'c') });
-  const run = cluster((parts) => withQuorums[name]!(parts, quorumsOf(parts.transport.id)));
-  expect(await run('abc', 'abc', 'abc')).toContainEqual(expect.stringContaining('quorums of a differs from that of c'));
+it('a member of Multi-Paxos refuses different quorums after a checkpoint', async () => {
+  const [journal, members] = [new MemoryJournal(), { a: null, b: null }];
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork({ clock });
+  const transport = network.transport('a');
+  const options = { clock, members, stateMachine: { ...stateMachine, snapshot: () => [], restore() {} } };
+  const node = await MultiPaxosNode.open({ ...options, transport, journal });
+  await using _b = await MultiPaxosNode.open({
+    ...options,
+    transport: network.transport('b'),
+    journal: new MemoryJournal(),
+  });
+  await clock.run(10_000);
+  await Promise.all([node.snapshot(), clock.run(100)]);
+  await node.close();
+  const quorums = () => flexible({ phase2: choose(1, 'a', 'b') });
+  await expect(MultiPaxosNode.open({ ...options, transport, journal, quorums })).rejects.toMatchObject({
+    code: 'journal-mismatch',
+  });
 });

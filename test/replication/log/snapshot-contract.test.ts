@@ -1,27 +1,29 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { copiedChunks, restoreWhole } from '../../../src/replication/log/snapshot-contract.ts';
 
-/** Restores a snapshot with chunks of these sizes, and returns the number of warnings. */
-async function warningsOf(sizes: number[], restore: (chunks: AsyncIterable<Uint8Array>) => Promise<void>) {
-  const warn = vi.fn();
-  await restoreWhole({ restore } as never, copiedChunks(sizes.map((size) => new Uint8Array(size))), warn);
-  return warn.mock.calls.length;
+const UNREAD = { code: 'state-machine', message: expect.stringContaining('unread') };
+
+/** Restores a snapshot with chunks of these sizes. */
+function restored(sizes: number[], restore: (chunks: AsyncIterable<Uint8Array>) => Promise<void>): Promise<void> {
+  return restoreWhole({ restore } as never, copiedChunks(sizes.map((size) => new Uint8Array(size))));
 }
 
-it('a `restore` that reads one chunk causes a warning only if a later chunk has data', async () => {
+it('a `restore` that reads one chunk fails only if a later chunk has data', async () => {
   const readOne = async (chunks: AsyncIterable<Uint8Array>) => void (await chunks[Symbol.asyncIterator]().next());
-  expect([await warningsOf([1, 0], readOne), await warningsOf([1, 0, 1], readOne)]).toEqual([0, 1]);
+  await restored([1, 0], readOne);
+  await expect(restored([1, 0, 1], readOne)).rejects.toMatchObject(UNREAD);
 });
 
-it('a `restore` that closes its iterator without reading causes only a warning', async () => {
-  expect(await warningsOf([1], async (chunks) => void (await chunks[Symbol.asyncIterator]().return!()))).toBe(1);
+it('a `restore` that closes its iterator without reading fails', async () => {
+  const close = async (chunks: AsyncIterable<Uint8Array>) => void (await chunks[Symbol.asyncIterator]().return!());
+  await expect(restored([1], close)).rejects.toMatchObject(UNREAD);
 });
 
 it('a `restore` that returns during a later read fails', async () => {
-  const restored = warningsOf([1, 1], async (chunks) => {
+  const restoring = restored([1, 1], async (chunks) => {
     const iterator = chunks[Symbol.asyncIterator]();
     await iterator.next();
     void iterator.next();
   });
-  await expect(restored).rejects.toMatchObject({ code: 'state-machine' });
+  await expect(restoring).rejects.toMatchObject(UNREAD);
 });

@@ -86,6 +86,7 @@ describe.each<[string, (options: Options) => Promise<PaxosNode | RegisterNode>]>
       openNode(options.transport.id === 'a' ? { ...options, journal } : options),
     );
     const a = await open('a');
+    (a as PaxosNode).on('failed', () => {});
     vi.spyOn(journal, 'append').mockRejectedValue(new Error('the disk is gone'));
     await Promise.all([open('b'), open('c')]);
     const message = expect.stringContaining('the disk is gone');

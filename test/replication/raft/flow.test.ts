@@ -64,7 +64,7 @@ describe('flow control (`maxInflightBytes`)', () => {
   });
 
   it('resets the in-flight bytes when the follower rejects an append', () => {
-    const server = syncedLeader({ maxInflightBytes: ENTRY_BYTES });
+    const server = syncedLeader({ maxInflightBytes: ENTRY_BYTES, ordered: true });
     server.propose(1);
     const refusal = { success: false, prevLogIndex: 2, conflictTerm: 0, conflictIndex: 2, round: 0 } as const;
     const taken = server.receive('b', { type: 'appendEntriesReply', term: 1, ...refusal });

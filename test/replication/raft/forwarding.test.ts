@@ -2,6 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { OverloadedError } from '../../../src/base/core/errors.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.ts';
 import { Forwarding } from '../../../src/replication/consensus/leader-log/forwarding.ts';
 import { BlockedCallers } from '../../../src/replication/consensus/leader-log/node/blocked-callers.ts';
 import { NotLeaderError } from '../../../src/replication/log/log-errors.ts';
@@ -20,9 +21,10 @@ function refusedWith(error: Error) {
     onTestFinished(() => forwarding.close());
     return forwarding;
   };
-  open('a');
+  open('a').duplicates.leads(1);
   const follower = open('b');
-  const propose = () => follower.propose('a', Uint8Array.of(1)).catch((refusal: unknown) => refusal);
+  const propose = () =>
+    follower.propose('a', new PositionedBody(Uint8Array.of(1), 1, 1)).catch((refusal: unknown) => refusal);
   return { clock, network, room: capacity, host, drained, follower, propose };
 }
 
@@ -54,7 +56,7 @@ it('a forwarded proposal is not proposed again if its duplicate arrives just aft
   const { clock, network, host } = refusedWith(new NotLeaderError(null));
   const channel = network.transport('c').channel('raft/forward');
   for (const run of [1, 1, 2]) {
-    channel.send('a', { type: 'request', run, id: 1, body: Uint8Array.of(run) });
+    channel.send('a', { type: 'request', run, id: 1, term: 1, index: 1, body: Uint8Array.of(run) });
     await clock.run(1);
   }
   expect(host.propose).toHaveBeenCalledTimes(2);

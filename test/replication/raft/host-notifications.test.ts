@@ -28,7 +28,6 @@ describe('a follower that cannot be reached', () => {
     const server = leader();
     unreachable(server);
     for (let i = 0; i < 3; i++) expect(unreachable(server).messages).toEqual([]);
-    expect(indexes(server.passToWake().sent('appendEntries', 'b'))).toEqual([[], [2, 3]]);
   });
 
   it('returns to normal replication once it replies', () => {

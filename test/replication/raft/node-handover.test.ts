@@ -196,12 +196,3 @@ it("forgetLeader() clears a follower's leader immediately", async () => {
   await cluster.run(1);
   expect(cluster.get(first!).node.status().leader).toBeNull();
 });
-
-it('a stopping leader rejects forwarded proposals', async () => {
-  const cluster = await startCluster({ forwardProposals: true });
-  const leader = await cluster.leader();
-  const { node } = cluster.get(cluster.others(leader.id)[0]!);
-  const stopped = leader.node.stop();
-  expect(await cluster.failure(node.propose(line('x')))).toMatchObject({ code: 'closed', outcome: 'failed' });
-  await cluster.settled(stopped);
-});

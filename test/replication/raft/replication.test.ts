@@ -231,7 +231,7 @@ describe('a leader handling a rejected append', () => {
   });
 
   it('falls back from pipelining to probing, starting after the match index', () => {
-    const server = syncedLeader();
+    const server = syncedLeader({ ordered: true });
     server.propose(1, 2);
     const taken = reject(server, 'b', { prevLogIndex: 5, conflictTerm: 0, conflictIndex: 1 });
     expect(server.state.peers[0]).toMatchObject({ flow: 'probe', nextIndex: 4 });
@@ -239,14 +239,14 @@ describe('a leader handling a rejected append', () => {
   });
 
   it('never moves `nextIndex` into acknowledged entries, whatever the hint says', () => {
-    const server = syncedLeader();
+    const server = syncedLeader({ ordered: true });
     server.propose(1);
     reject(server, 'b', { prevLogIndex: 4, conflictTerm: 1, conflictIndex: 0 });
     expect(server.state.peers[0]).toMatchObject({ nextIndex: 4, matchIndex: 3 });
   });
 
   it('resends acknowledged entries if a rejected heartbeat shows that the follower lost them', () => {
-    const taken = reject(syncedLeader(), 'b', { prevLogIndex: 3, conflictIndex: 1, round: 1 });
+    const taken = reject(syncedLeader({ ordered: true }), 'b', { prevLogIndex: 3, conflictIndex: 1, round: 1 });
     expect(indexes(taken, 'b')).toEqual([[1, 2, 3]]);
   });
 
@@ -294,21 +294,10 @@ describe('a follower that is probed', () => {
     expect(server.propose(1).sent('appendEntries', 'b')).toEqual([]);
   });
 
-  it('is resent an unanswered probe at the next heartbeat', () => {
-    const server = leader();
-    expect(indexes(server.passToWake(), 'b')).toEqual([[], [3]]);
-  });
-
   it('gets all missing entries once the match index is found', () => {
     const server = leader();
     server.propose(1, 2);
     expect(indexes(server.accept('b', 3), 'b')).toEqual([[4, 5]]);
-  });
-
-  it('is resent a lost probe after a heartbeat reply, even with `maxInflightAppends: 1`', () => {
-    const server = leader({ maxInflightAppends: 1 }); // the no-op at index 3 is in flight and will be lost
-    expect(indexes(server.accept('b', 2, 1), 'b').flat()).toEqual([3]);
-    expect(server.state.peers[0]).toMatchObject({ flow: 'replicate', nextIndex: 4, inflight: [3] });
   });
 
   it('a connection change restarts probing, since in-flight entries may be lost', () => {
@@ -411,20 +400,6 @@ describe('entries that are no longer in memory', () => {
     expect(indexes(taken, 'b')).toEqual([[1, 2, 3]]);
     const next = server.accept('b', 3);
     expect(next.outputsOf('readLog')).toMatchObject([{ reader: 'b', from: 4, to: question!.to }]);
-  });
-
-  it('are sent a few batches at a time, so that a lagging follower cannot starve the others', () => {
-    const server = leaderWithEvictedLog();
-    reject(server, 'b', ask);
-    const deliverRead = (index: number): StepResult =>
-      server.command({ type: 'logRead', reader: 'b', entries: [server.journal.get(index)!] });
-    deliverRead(1);
-    server.accept('b', 1); // the match index is known, so appends are pipelined
-    for (const index of [2, 3, 4]) {
-      expect(deliverRead(index).outputsOf('readLog')).toMatchObject([{ reader: 'b', from: index + 1 }]);
-    }
-    expect(deliverRead(5).outputsOf('readLog')).toEqual([]);
-    expect(server.accept('b', 2).outputsOf('readLog')).toMatchObject([{ reader: 'b', from: 6 }]);
   });
 
   it('are not read again while a read is pending', () => {

@@ -21,9 +21,9 @@ describe('Raft in simulation', () => {
     const text = hashKey128(events.join('\n'));
     expect({ events: events.length, text, trace }).toMatchInlineSnapshot(`
       {
-        "events": 3695,
-        "text": "e575e4967e4ed7c2efb60a7caeef4248",
-        "trace": 1876285214,
+        "events": 3369,
+        "text": "a2ba34f2ca38aaf6794215bd109c66f7",
+        "trace": 2235129384,
       }
     `);
   });

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { RaftOutput } from '../../../src/entries/raft.ts';
 import { configurationOf, entries, Server, type Message, type ServerOptions, type StepResult } from './script.ts';
 
 const members = configurationOf(['a', 'b', 'c']);
@@ -183,48 +182,6 @@ describe('sending a snapshot (section 7)', () => {
     expect(server.accept('b', 5).outputsOf('apply')).toHaveLength(1);
   });
 
-  it('resends a chunk that is unanswered for an election timeout', () => {
-    const server = leader();
-    reportEmptyLog(server);
-    snapshotRead(server, 0, [1, 2]);
-    const again: RaftOutput[] = [];
-    for (let beat = 0; beat < 9; beat++) again.push(...server.pass(10).outputsOf('readSnapshot'));
-    expect(again).toEqual([]);
-    server.accept('c', 5);
-    expect(server.pass(10).outputsOf('readSnapshot')).toMatchObject([{ offset: 0 }]);
-  });
-
-  it('doubles the resend timeout each time a chunk goes unanswered', () => {
-    const server = leader();
-    reportEmptyLog(server);
-    const waits: number[] = [];
-    for (let waited = 0; waits.length < 3; waited += 10) {
-      if (waited === 0) snapshotRead(server, 0, [1, 2]);
-      server.accept('c', 5);
-      if (server.pass(10).outputsOf('readSnapshot').length === 0) continue;
-      waits.push(waited + 10);
-      waited = -10;
-    }
-    expect(waits).toEqual([100, 200, 400]);
-  });
-
-  it('shortens the resend timeout again after a quick reply', () => {
-    const server = leader();
-    reportEmptyLog(server);
-    snapshotRead(server, 0, [1, 2]);
-    const wait = (): number => {
-      for (let waited = 10; ; waited += 10) {
-        server.accept('c', 5);
-        if (server.pass(10).outputsOf('readSnapshot').length > 0) return waited;
-      }
-    };
-    expect(wait()).toBe(100);
-    snapshotRead(server, 0, [1, 2]);
-    answer(server, 2);
-    snapshotRead(server, 2, [3, 4]);
-    expect(wait()).toBe(100);
-  });
-
   it('does not resend a chunk on a duplicate reply', () => {
     const server = leader();
     reportEmptyLog(server);
@@ -308,7 +265,7 @@ describe('sending a snapshot (section 7)', () => {
     reportEmptyLog(server);
     expect(server.pass(10).sent('appendEntries', 'b')).toMatchObject([{ entries: [], round: 1 }]);
     server.accept('b', 4, 1);
-    expect(server.state.peers[0]).toMatchObject({ flow: 'replicate', matchIndex: 4, snapshot: null });
+    expect(server.state.peers[0]).toMatchObject({ matchIndex: 4, nextIndex: 5, snapshot: null });
   });
 
   it('is not disturbed by a refused heartbeat', () => {

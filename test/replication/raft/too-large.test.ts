@@ -90,7 +90,7 @@ describe('a follower with a lower message size limit', () => {
   });
 
   it('gets snapshot chunks within its limit', () => {
-    const server = new Server('a', { snapshotChunkBytes: 1000 }).lead();
+    const server = new Server('a', { snapshotChunkBytes: 1000, ordered: true }).lead();
     propose(server, 100, 100);
     server.stored();
     server.accept('c');

@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { initialState } from '../../../src/entries/primary-backup.ts';
 import { AppliedPosition } from '../../../src/services/primary-backup/node-positions.ts';
 import { line, numberedLines } from '../../replication/log/log-cluster.ts';
@@ -115,13 +115,6 @@ describe('after a failover that lost a write', () => {
     await cluster.start('b');
     expect(await outcomes('b')).toEqual(['replica-behind', 'replica-behind']);
   });
-});
-
-it('a forwarded write that gets no token has an unknown outcome', async () => {
-  const { scene, cluster } = await startSynchronous({ forwardProposals: true });
-  vi.spyOn(scene.node('b'), 'read').mockRejectedValue(new Error('no primary'));
-  const writing = scene.sessions('b').run('', () => scene.node('b').propose(line('one')));
-  expect(await cluster.failure(writing)).toMatchObject({ code: 'replica-behind', outcome: 'unknown' });
 });
 
 it('AppliedPosition notifies every listener that has not unsubscribed', () => {

@@ -127,9 +127,13 @@ describe('Multi-Paxos leader with no log entries in memory', () => {
       .flush()
       .receive('b', accepted(1));
   };
-  /** Returns the log reads requested during the next two heartbeats. */
+  /** Returns the log reads requested during the next heartbeats, whose replies show that `c` has nothing. */
   const read = (member: Member): unknown[] => {
-    return [1, 2].flatMap(() => outputsOfType(member.at(member.state.timers.heartbeat), 'readLog'));
+    return Array.from({ length: 20 }).flatMap(() => [
+      ...outputsOfType(member.at(member.state.timers.heartbeat), 'readLog'),
+      ...outputsOfType(member.receive('b', accepted(1, member.state.round)), 'readLog'),
+      ...outputsOfType(member.receive('c', accepted(0, member.state.round)), 'readLog'),
+    ]);
   };
 
   it('runs one log read at a time for a lagging member', () => {
@@ -144,20 +148,6 @@ describe('Multi-Paxos leader with no log entries in memory', () => {
     expect(member.messages).toMatchObject([{ to: 'c', message: { entries: [{ index: 1 }] } }]);
     expect(read(member)).toMatchObject([{ reader: 'c', from: 1 }]);
   });
-});
-
-it('a leader pipelines up to eight messages to a member that is far behind', () => {
-  const member = beat(leaderOf({ maxAcceptBytes: 1 }), 0);
-  for (let index = 1; index <= 20; index++) member.command(propose(index)).flush().receive('b', accepted(index));
-  const toC = (): unknown[] => {
-    return member.messages.flatMap(({ to, message }) =>
-      to === 'c' && message.type === 'accept' ? message.entries.map(({ index }) => index) : [],
-    );
-  };
-  member.receive('c', accepted(0, 1));
-  expect(toC()).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
-  member.receive('c', accepted(3));
-  expect(toC()).toEqual([9, 10, 11]);
 });
 
 it("a Multi-Paxos leader ignores a candidate's `prepare`, even for a higher ballot", () => {

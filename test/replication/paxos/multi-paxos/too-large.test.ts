@@ -27,10 +27,9 @@ function leader(...sizes: readonly number[]): Member {
 
 describe("Multi-Paxos leader whose messages exceed a member's size limit", () => {
   it("splits entries into messages that fit the member's limit", () => {
-    expect(sent(leader(100, 100, 100, 100).command(limit('b', 400)), 'b')).toEqual([
-      [1, 2],
-      [3, 4],
-    ]);
+    const member = leader(100, 100, 100, 100).command(limit('b', 400));
+    expect(sent(member, 'b')).toEqual([[1, 2]]);
+    expect(sent(member.receive('b', accepted(2)), 'b')).toEqual([[3, 4]]);
   });
 
   it('requests a snapshot for a member that cannot receive an entry, then sends `truncated`', () => {

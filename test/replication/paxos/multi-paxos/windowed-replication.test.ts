@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createMultiPaxos, initialMultiPaxosState, replayMultiPaxos } from '../../../../src/entries/paxos/core.ts';
-import { bootstrapRecords, leaderOf, Member } from './script.ts';
+import { bootstrapRecords, Member } from './script.ts';
 
 const OPTIONS = { id: 'a', electionTimeoutMs: 10_000, heartbeatIntervalMs: 10, maxAcceptBytes: 1 };
 const ballot = { round: 1, proposer: 'a' };

@@ -35,17 +35,14 @@ describe('registers on three nodes', () => {
     expect(await cluster.failure(unknown)).toMatchObject({ code: 'timeout', outcome: 'unknown' });
   });
 
-  it.each(['callTimeoutMs', 'changeTimeoutMs'])(
-    'a read times out after %s, and the error message names the read',
-    async (option) => {
-      const cluster = newCluster({ [option]: 700 });
-      const [a] = await cluster.startAll();
-      await cluster.stop('b');
-      await cluster.stop('c');
-      const message = 'the read had no answer within 700 ms';
-      expect(await cluster.failure(a.read('k'))).toMatchObject({ code: 'timeout', message });
-    },
-  );
+  it('a read times out after `callTimeoutMs`, and the error message names the read', async () => {
+    const cluster = newCluster({ callTimeoutMs: 700 });
+    const [a] = await cluster.startAll();
+    await cluster.stop('b');
+    await cluster.stop('c');
+    const message = 'the read had no answer within 700 ms';
+    expect(await cluster.failure(a.read('k'))).toMatchObject({ code: 'timeout', message });
+  });
 
   it('a change with `once` is applied once when submitted on two nodes', async () => {
     const cluster = newCluster();

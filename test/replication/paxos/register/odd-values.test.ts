@@ -68,6 +68,6 @@ it.each([
   expect(parseRegisterMessage({ type: 'accept', items: [{ ...item, ...wrong }] })).toBeUndefined();
 });
 
-it.each(['backoffMs', 'backOffMs'])('the initial backoff is set by %s', (name) => {
-  expect(resolveRegisterOptions({ id: 'a', members: ['a'], changes: {}, [name]: 7 }).backoffMs).toBe(7);
+it('the initial backoff is set by `backoffMs`', () => {
+  expect(resolveRegisterOptions({ id: 'a', members: ['a'], changes: {}, backoffMs: 7 }).backoffMs).toBe(7);
 });

@@ -59,11 +59,10 @@ it('a PaxosNode appends nothing after the checkpoint of the decision', async () 
   expect(checkpoint.mock.invocationCallOrder[0]).toBeGreaterThan(append.mock.invocationCallOrder.at(-1)!);
 });
 
-it('a PaxosNode warns of changed members after the checkpoint of the decision', async () => {
-  const [journal, log] = [compactingJournal(), vi.fn()];
+it('a PaxosNode refuses changed members after the checkpoint of the decision', async () => {
+  const journal = compactingJournal();
   await (await decide({ journal })).close();
-  await (await decide({ journal, log, members: { a: null, b: null } })).close();
-  expect(log).toHaveBeenCalled();
+  await expect(decide({ journal, members: { a: null, b: null } })).rejects.toMatchObject({ code: 'journal-mismatch' });
 });
 
 const ballot = (round: number) => ({ round, proposer: 'b' });

@@ -42,11 +42,27 @@ it('a restarted node resumes an in-doubt transaction from its journal', async ()
 it.each([
   ['cba', []],
   ['abd', [expect.stringContaining('the option acceptors of a (a, b, c) differs from that of b')]],
-])('a node warns only if the acceptors of a peer differ: %s', async (ids, expected) => {
+])('a node reports a peer only if its acceptors differ: %s', async (ids, expected) => {
   const cluster = new Cluster();
-  const warnings: string[] = [];
-  await cluster.open('a', { protocol, log: (_: string, message: string) => void warnings.push(message) });
-  await cluster.open('b', { protocol: paxosCommit({ acceptors: [...ids] }), log: () => {} });
+  const errors: string[] = [];
+  await cluster.open('a', { protocol, onError: (error: unknown) => void errors.push(String(error)) });
+  await cluster.open('b', { protocol: paxosCommit({ acceptors: [...ids] }), onError: () => {} });
   await cluster.clock.run(10);
-  expect(warnings).toEqual(expected);
+  expect(errors).toEqual(expected);
+});
+
+it('a node refuses other acceptors until its open transactions have ended', async () => {
+  const cluster = new Cluster();
+  const changed = { protocol: paxosCommit({ acceptors: ['b'] }), onError: () => {} };
+  const [a, b, c] = await open(cluster, 'a', 'b', 'c');
+  const call = a!.commit('t', ['b']);
+  await cluster.clock.run(2.5);
+  await cluster.crash(b!);
+  await expect(cluster.open('b', changed)).rejects.toMatchObject({ code: 'journal-mismatch' });
+  await cluster.crash(b!); // closes the transport
+  const again = await cluster.open('b', { protocol });
+  await cluster.within(5000, call);
+  await cluster.clock.run(5000);
+  for (const node of [a!, again, c!]) await cluster.crash(node);
+  await cluster.open('b', changed);
 });

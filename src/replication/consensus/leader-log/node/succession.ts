@@ -18,7 +18,8 @@ export function establishedLeader(
 export class Succession {
   readonly #options: ResolvedNodeOptions<unknown>;
   readonly #state: LeaderLogState;
-  #hasRemoteLeader = false;
+  /** The leader at the last update. */
+  #leader: NodeId | null = null;
   /** When the last handover began. */
   #startedAt = -Infinity;
   /** Aborts when a leader is known, or the node closes. */
@@ -35,6 +36,7 @@ export class Succession {
 
   /** Whether the leader has handed over less than an election timeout ago, and its successor is not known yet. */
   get isUnderWay(): boolean {
+    this.update(); // the machine reports a new term only once it is durable
     return this.#ended !== undefined && this.#leftMs > 0;
   }
 
@@ -42,21 +44,21 @@ export class Succession {
   update(): void {
     const { clock, tuning } = this.#options;
     const leader = establishedLeader(this.#state, tuning.id);
+    const hadRemoteLeader = this.#leader !== null && this.#leader !== tuning.id;
+    this.#leader = leader;
     if (leader !== null) this.close();
-    else if (this.#hasRemoteLeader && clock.now() - this.#state.leaderContact < tuning.electionTimeoutMs) {
+    else if (hadRemoteLeader && clock.now() - this.#state.leaderContact < tuning.electionTimeoutMs) {
       this.#startedAt = clock.now();
       this.#ended = new AbortController();
     }
-    this.#hasRemoteLeader = leader !== null && leader !== tuning.id;
   }
 
-  /** Waits for a handover to end. Returns whether a call that was made in `term` should be repeated. */
-  async awaitSuccessor(term: number, signal: AbortSignal | undefined): Promise<boolean> {
-    const { clock, tuning } = this.#options;
-    if (!this.isUnderWay) return this.#state.currentTerm > term && establishedLeader(this.#state, tuning.id) !== null;
+  /** Waits for a handover to end. Returns whether a call that was refused as `not-leader` should be repeated. */
+  async awaitSuccessor(signal: AbortSignal | undefined): Promise<boolean> {
+    if (!this.isUnderWay) return this.#leader !== null;
     const wait = new AbortController();
     const unlink = linkAbort(wait, [signal, this.#ended!.signal]);
-    await sleep(clock, this.#leftMs, wait.signal).catch(() => {});
+    await sleep(this.#options.clock, this.#leftMs, wait.signal).catch(() => {});
     unlink();
     return wait.signal.aborted;
   }
