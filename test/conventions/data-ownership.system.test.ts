@@ -52,7 +52,7 @@ it.each(services)('a %s data directory cannot be opened by another service, grou
   await (await open(options)).close();
 });
 
-it.each(services)('another service cannot open a %s data directory by using a new group name', async (part, open) => {
+it.each(services)('no service can open a %s data directory by using a new group name', async (_part, open) => {
   const directory = await temporaryDirectory();
   const { group: _, ...unnamed } = optionsFor(directory);
   const first = await open(unnamed as MemberOptions);
@@ -60,9 +60,7 @@ it.each(services)('another service cannot open a %s data directory by using a ne
   await first.close();
   for (const group of ['labelled', 'unlabelled']) {
     const options = optionsFor(directory, group);
-    for (const [, openOther] of services.filter(([name]) => name !== part || name === 'streams'))
-      await expect(openOther(options)).rejects.toMatchObject(mismatchError(group));
-    if (part !== 'streams') await (await open(options)).close();
+    for (const [, openOther] of services) await expect(openOther(options)).rejects.toMatchObject(mismatchError(group));
     await rm(join(directory, 'part.json'), { force: true });
   }
 });

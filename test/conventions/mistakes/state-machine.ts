@@ -24,7 +24,7 @@ const nodeOptions = () => ({
 
 async function withNode(stateMachine: unknown, call = (node: RaftNode): Promise<unknown> => node.propose(bytes)) {
   await using node = await RaftNode.open({ ...nodeOptions(), stateMachine: untyped(stateMachine) });
-  return await call(node);
+  return await call(node.on('failed', () => {}));
 }
 
 const proposing = (methods: object) => () => withNode({ ...validMachine, ...methods });
@@ -53,7 +53,7 @@ async function* returningLater(returned: unknown) {
 const withJournal = (methods: object) => async () => {
   const journal = new MemoryJournal();
   await using node = await RaftNode.open({ ...nodeOptions(), journal, stateMachine: untyped(validMachine) });
-  await node.propose(bytes);
+  await node.on('failed', () => {}).propose(bytes);
   Object.assign(journal, methods);
   await node.propose(bytes);
   await node.snapshot();
@@ -139,27 +139,27 @@ export default {
     [
       'is a generator that returns its last chunk',
       storedBytes(() => returning(bytes, [bytes])),
-      { warns: 'must yield' },
+      { refused: 'must yield' },
     ],
     ['is a generator that returns an empty list', storedBytes(() => returning([])), { gives: 0 }],
     ['returns a list of numbers', storedBytes(() => [1, 2]), { refused: 'each chunk of snapshot' }],
   ],
   restore: [
-    ['closes its iterator', restoring((chunks) => chunks[Symbol.asyncIterator]().return!()), { warns: 'unread' }],
-    ['reads one chunk of three', restoring((chunks) => chunks[Symbol.asyncIterator]().next()), { warns: 'unread' }],
+    ['closes its iterator', restoring((chunks) => chunks[Symbol.asyncIterator]().return!()), { refused: 'unread' }],
+    ['reads one chunk of three', restoring((chunks) => chunks[Symbol.asyncIterator]().next()), { refused: 'unread' }],
     [
       'leaves its loop early',
       restoring(async (chunks) => {
         for await (const _ of chunks) return;
       }),
-      { warns: 'unread' },
+      { refused: 'unread' },
     ],
     ['does not await its reading', restoring((chunks) => void buffer(chunks)), { refused: 'unread' }],
   ],
   checkCommand: [
     ['returns false', proposing({ checkCommand: () => false }), { refused: 'checkCommand' }],
     ['is async', proposing({ checkCommand: () => Promise.reject(new Error('no')) }), { refused: 'checkCommand' }],
-    ['returns its error', proposing({ checkCommand: () => new Error('no') }), { warns: 'checkCommand' }],
+    ['returns its error', proposing({ checkCommand: () => new Error('no') }), { refused: 'checkCommand' }],
   ],
   firstCommand: [
     ['returns undefined', proposing({ firstCommand() {} }), { gives: 'done' }],

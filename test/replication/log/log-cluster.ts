@@ -129,6 +129,9 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
       transport,
       clock: this.timers,
     } as unknown as All);
+    // A test that collects the errors expects a failure there, and not as an uncaught exception.
+    const onError = options.onError ?? this.#options.onError;
+    if (onError) (node as { on?(event: 'failed', listener: unknown): unknown }).on?.('failed', onError);
     const member = { node, notebook, journal, transport };
     this.running.set(id, member);
     return member;

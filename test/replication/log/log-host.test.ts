@@ -59,6 +59,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     const { cluster, node, journal, onError } = await start();
     await node.ready();
     journal.beforeAppend = () => Promise.reject(new Error('broken'));
+    (node as RaftNode).removeAllListeners('failed');
     const uncaught = await uncaughtDuring(async () => void (await cluster.failure(node.propose(line('x')))));
     expect(uncaught).toMatchObject([{ message: 'broken' }]);
     await expect(node.ready()).rejects.toThrow(NotReadyError);

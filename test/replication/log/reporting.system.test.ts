@@ -10,6 +10,7 @@ import { ZabNode } from '../../../src/entries/zab.ts';
 import { catchWarnings } from '../../support/warnings.ts';
 import { openOnStore } from '../../services/primary-backup/node-store.ts';
 import { memoryNodeOptions } from './house-scenes.ts';
+import { uncaughtDuring } from '../raft/node-cluster.ts';
 import { line, numberedLines, Notebook, startLogCluster, write, type MemberOptions } from './log-cluster.ts';
 
 type Node = RaftNode<string>;
@@ -58,11 +59,15 @@ describe.each([
     expect(onError.mock.calls).toEqual([[diskFull]]);
   });
 
-  it('passes its failure to `onError` if it has no listener, and lists it in `problems`', async () => {
+  it('passes its failure to `onError` and throws it if it has no listener, and lists it in `problems`', async () => {
     const { cluster, leader, onError } = await start();
     leader.notebook.beforeApply = () => Promise.reject(new QuorateError('malformed', 'install the new program'));
-    expect(await cluster.failure(leader.node.propose(line('x')))).toMatchObject({ code: 'node-failed' });
+    (leader.node as RaftNode).removeAllListeners('failed');
+    const uncaught = await uncaughtDuring(async () => {
+      expect(await cluster.failure(leader.node.propose(line('x')))).toMatchObject({ code: 'node-failed' });
+    });
     const error = { code: 'state-machine', message: expect.stringMatching(/install the new program$/) };
+    expect(uncaught).toMatchObject([error]);
     expect(onError.mock.calls).toMatchObject([[error]]);
     expect(leader.node.status().problems).toMatchObject([{ reason: 'failed' }]);
   });

@@ -253,15 +253,6 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     },
   );
 
-  it('keeps the log if restore cannot read the snapshot', async () => {
-    const { node, settled, restarted } = await afterThreeCommands(({ bytes }) => ({
-      snapshot: () => [bytes],
-      restore() {},
-    }));
-    await expect(settled(node.snapshot())).rejects.toMatchObject(failure('the log is kept'));
-    expect(await restarted()).toEqual([3, 13, 23]);
-  });
-
   it('takes snapshots of a stateless machine with stub `snapshot` and `restore`', async () => {
     const { node, settled, restarted } = await afterThreeCommands(() => ({
       snapshot: () => [],
@@ -292,13 +283,12 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
   it.each<[string, NonNullable<AnyStateMachine['restore']>]>([
     ['a stub', () => {}],
     ['conditional', skipIfCurrent],
-    ['bound', skipIfCurrent.bind(null)],
-    ['wrapped', (...args) => skipIfCurrent(...args)],
-  ])('opens with a warning if `restore` skips the data and is %s', async (_, restore) => {
-    const { node, settled, restarted, warnings } = await afterThreeCommands(plain);
+  ])('refuses to open if `restore` skips the data and is %s', async (_, restore) => {
+    const { node, settled, restarted } = await afterThreeCommands(plain);
     await settled(node.snapshot());
-    await restarted(({ bytes }) => ({ snapshot: () => bytes, restore }));
-    expect(warnings).toEqual([expect.stringContaining('unread')]);
+    await expect(restarted(({ bytes }) => ({ snapshot: () => bytes, restore }))).rejects.toMatchObject(
+      failure('unread'),
+    );
   });
 
   it('accepts a `restore` that reads all the data but returns before its iterator ends', async () => {

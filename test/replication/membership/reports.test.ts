@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { uncaughtDuring } from '../raft/node-cluster.ts';
 import { inspect } from '../../../src/entries/inspect.ts';
 import {
   Distances,
@@ -165,14 +166,17 @@ describe('a member', () => {
     expect([a.status().malformed, scene.errors[0]]).toMatchObject([1, { code: 'overloaded' }]);
   });
 
-  it('reports a fatal failure to `onError`', async () => {
+  it('reports a fatal failure to `onError`, and throws it', async () => {
     const scene = new TestGroup();
     const transport = scene.network.transport('a');
     vi.spyOn(transport.channel('membership'), 'send').mockImplementation(() => {
       throw new Error('broken');
     });
-    const joined = scene.start('a', { transport }).join(['b']);
-    expect(await scene.rejection(joined)).toMatchObject({ code: 'membership-failed' });
+    const uncaught = await uncaughtDuring(async () => {
+      const joined = scene.start('a', { transport }).join(['b']);
+      expect(await scene.rejection(joined)).toMatchObject({ code: 'membership-failed' });
+    });
+    expect(uncaught).toEqual(scene.errors);
     expect(scene.errors).toMatchObject([{ code: 'membership-failed' }]);
   });
 });

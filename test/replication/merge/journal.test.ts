@@ -1,16 +1,19 @@
 import { describe, expect, it, vi } from 'vitest';
+import { uncaughtDuring } from '../raft/node-cluster.ts';
 import { counter, MergeState, register } from '../../../src/entries/merge.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { Group } from './group.ts';
 
 describe('a replica with a journal', () => {
-  it('stops, rejects a pending flush and calls `onError` when the journal fails', async () => {
+  it('stops, rejects a pending flush, calls `onError` and throws when the journal fails', async () => {
     const [group, journal, onError, full] = [new Group(), new MemoryJournal(), vi.fn(), new Error('full')];
     const replica = await group.open('a', ['a'], { journal, onError });
     vi.spyOn(journal, 'append').mockRejectedValue(full);
     replica.data.tags.add('lost');
-    expect(await group.rejection(replica.flush())).toMatchObject({ code: 'node-failed' });
-    expect(onError.mock.calls).toEqual([[full]]);
+    const uncaught = await uncaughtDuring(async () => {
+      expect(await group.rejection(replica.flush())).toMatchObject({ code: 'node-failed' });
+    });
+    expect([onError.mock.calls, uncaught]).toEqual([[[full]], [full]]);
     await expect(replica.flush()).rejects.toMatchObject({ code: 'closed' });
   });
 });
@@ -52,7 +55,8 @@ it('a change resolves its `flush()` and reaches peers only once it is durable', 
 it('a journal failure rejects every pending flush', async () => {
   const group = new Group();
   const journal = new MemoryJournal();
-  const replica = await group.open('a', ['a'], { journal, onError() {} });
+  const replica = await group.open('a', ['a'], { journal });
+  replica.on('failed', () => {});
   vi.spyOn(journal, 'append').mockRejectedValue(new Error('full'));
   replica.data.tags.add('lost');
   const ends = await group.settled(Promise.allSettled([1, 2, 3].map(() => replica.flush())));

@@ -30,7 +30,7 @@ function compactedServer(options: RaftOptions): Server {
 }
 
 function run(seed: number, counts?: StateCounts): unknown[] {
-  const options = { ...SMALL_LIMITS, seed };
+  const options = { ...SMALL_LIMITS, seed, ordered: seed % 3 > 0 };
   const { machine } = compactedServer(options);
   const inputs = new RandomInputs(seededRandom(seed), () => machine.state(), raftElectionMessages);
   if (counts === undefined) return inputs.drive(machine);

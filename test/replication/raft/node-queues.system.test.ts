@@ -175,15 +175,14 @@ describe('forwarding of proposals', () => {
     expect(await cluster.failure(node.propose(line('x')))).toMatchObject({ code: 'not-leader' });
   });
 
-  it('forwards only one hop, so a former leader rejects and names the new leader', async () => {
+  it('forwards only one hop, so a proposal fails without effect while the new leader is out of reach', async () => {
     const cluster = await startCluster({ forwardProposals: true });
     const old = await cluster.leader();
     const [from, next] = cluster.others(old.id);
     cluster.network.disconnect(from!, next!); // keeps the follower from learning of the new leader
     await cluster.settled(old.node.transferLeadership(next));
     const error = await cluster.failure(cluster.get(from!).node.propose(line('x')));
-    expect(error).toBeInstanceOf(NotLeaderError);
-    expect(error).toMatchObject({ outcome: 'failed', leader: next });
+    expect(error).toMatchObject({ code: 'timeout', outcome: 'failed' });
   });
 
   it('applies a proposal once when the network duplicates it', async () => {

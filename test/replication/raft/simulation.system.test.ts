@@ -8,7 +8,7 @@ import { runScenario, type LogModule, type RunResult } from './raft-simulation.t
 import { shrinkScenario } from './shrink-scenario.ts';
 import * as raft from '../../../src/entries/raft.ts';
 
-const seeds = seedsFor(6, 1000);
+const seeds = seedsFor(12, 1000);
 
 function runSeed(seed: number): RunResult {
   return runScenario(scenarioOf({ seed }), raft);

@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
 import { OverloadedError, type Codec } from '../../../src/entries/core.ts';
 import { openRequests, type CommittedCommand } from '../../../src/entries/host.ts';
@@ -134,6 +135,7 @@ describe('a session gives up', () => {
       throw new Error('broken');
     };
     const { clock, settle, servers } = await startCluster({ machine: () => withSessions({ apply }), Node, ids: ['a'] });
+    (servers[0]!.node as unknown as EventEmitter).on('failed', () => {});
     const session = await settle(openSession(servers[0]!.node, { clock }));
     await expect(settle(session.propose(Uint8Array.of(1)))).rejects.toMatchObject({ outcome: 'unknown' });
   });

@@ -321,6 +321,14 @@ describe('a custom log', () => {
     expect([status, text]).toEqual([503, expect.stringContaining('a is a learner')]);
   });
 
+  it('leaves a failure unhandled when only inspections listen', () => {
+    const node = logWith({});
+    open({ node });
+    open({ node });
+    node.emit('failed', 'disk');
+    expect(node.unheard.mock.calls).toEqual([['disk']]);
+  });
+
   it('still reports a failed snapshot when the inspection is the only listener', () => {
     const node = logWith({});
     open({ node });

@@ -6,7 +6,7 @@ import { MultiPaxosStats } from './cluster.ts';
 import { simulateMultiPaxos } from './simulation.ts';
 
 // Skips the first two seeds, which `npm test` covers.
-const seeds = seedsFor(9, 60).slice(2);
+const seeds = seedsFor(12, 60).slice(2);
 
 describe('Multi-Paxos simulation', () => {
   it(`keeps every invariant, and recovers, for ${seeds.length} seeds`, () => {

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { uncaughtDuring } from '../../../replication/raft/node-cluster.ts';
 import { openRequests } from '../../../../src/entries/host.ts';
 import { ClosedError } from '../../../../src/entries/core.ts';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
@@ -170,12 +171,14 @@ it('CommitOperator retries until the node is connected, and gives up after timeo
   await expect(cluster.within(100, settling)).rejects.toMatchObject({ code: 'not-in-doubt' });
 });
 
-it('a node whose journal fails reports the error to onError, and rejects its pending calls', async () => {
+it('a node whose journal fails reports the error to onError, throws it, and rejects its pending calls', async () => {
   const [cluster, onError, error] = [new Cluster(), vi.fn(), new Error('the disk is gone')];
   const a = await cluster.open('a', { onError });
   vi.spyOn(cluster.journals.a!, 'append').mockRejectedValue(error);
-  await expect(cluster.within(100, a.commit('t', ['a']))).rejects.toMatchObject({ code: 'node-failed' });
-  expect(onError.mock.calls).toEqual([[error]]);
+  const uncaught = await uncaughtDuring(() =>
+    expect(cluster.within(100, a.commit('t', ['a']))).rejects.toMatchObject({ code: 'node-failed' }),
+  );
+  expect([onError.mock.calls, uncaught]).toEqual([[[error]], [error]]);
 });
 
 it('CommitOperator does not retry a request whose connection was lost', async () => {
