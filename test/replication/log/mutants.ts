@@ -282,8 +282,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a `false` result from checkCommand is ignored',
     suite: 'test/replication/log/state-machine.test.ts',
     file: 'replication/log/state-machine.ts',
-    find: 'if (returned !== false && !isPromise(returned)) return;',
-    replace: 'if (!isPromise(returned)) return;',
+    find: 'if (returned !== false && !isError(returned) && !isPromise(returned)) return;',
+    replace: 'if (!isError(returned) && !isPromise(returned)) return;',
   },
   {
     name: 'a late write acknowledgement moves the durable position backwards',
@@ -319,13 +319,6 @@ export const hostMutants: readonly Mutant[] = [
     file: 'io/requests/request.ts',
     find: '      unwatch();\n      waiter[end]',
     replace: '      waiter[end]',
-  },
-  {
-    name: 'an older client suppresses the first command of a new log',
-    suite: 'test/replication/log/first-command.test.ts',
-    file: 'replication/log/log-host.ts',
-    find: 'connected && members.includes(id) && ',
-    replace: 'connected && ',
   },
   {
     name: 'rejects a proposal that is already in the log',

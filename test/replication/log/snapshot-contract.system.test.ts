@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
+import { uncaughtDuring } from '../raft/node-cluster.ts';
 import type { AnyStateMachine, LogNodeOptions, LogNodeStatus, ReplicatedLog } from '../../../src/entries/host.ts';
 import { plainCommand, withSessions } from '../../../src/entries/host/sessions.ts';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
@@ -232,10 +233,9 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
   });
 
   it('fails a follower that receives a snapshot but has no `restore`', async () => {
-    const { cutLogs, rejoin, errors } = await withLaggard(plain, applyOnly);
+    const { cutLogs, rejoin } = await withLaggard(plain, applyOnly);
     await cutLogs();
-    await rejoin();
-    expect(errors).toContainEqual(expect.objectContaining(failure('has no restore')));
+    expect(await uncaughtDuring(rejoin)).toContainEqual(expect.objectContaining(failure('has no restore')));
   });
 
   it.each([false, true])(

@@ -31,7 +31,13 @@ function compactedServer(options: RaftOptions): Server {
 
 function run(seed: number, counts?: StateCounts): unknown[] {
   const options = { ...SMALL_LIMITS, seed, ordered: seed % 3 > 0 };
-  const { machine } = compactedServer(options);
+  const server = compactedServer(options);
+  if (seed % 4 === 0) {
+    // Random inputs rarely start a snapshot transfer.
+    const refusal = { success: false, prevLogIndex: 4, conflictTerm: 0, conflictIndex: 1, round: 0 } as const;
+    server.lead().receive('b', { type: 'appendEntriesReply', term: server.state.currentTerm, ...refusal });
+  }
+  const { machine } = server;
   const inputs = new RandomInputs(seededRandom(seed), () => machine.state(), raftElectionMessages);
   if (counts === undefined) return inputs.drive(machine);
   return inputs.drive(machine, {

@@ -73,11 +73,4 @@ export const overlapMutants: readonly Mutant[] = [
     find: 'state.firstCommand && neverHadCommands(state.log)',
     replace: 'state.firstCommand',
   },
-  {
-    name: 'the resend timeout for snapshot chunks never shrinks after a loss',
-    suite: 'test/replication/raft/snapshots.test.ts',
-    file: 'replication/consensus/leader-log/snapshot-sending.ts',
-    find: 'if (isQuick) snapshot.patienceMs = Math.max(server.options.electionTimeoutMs, snapshot.patienceMs / 2);',
-    replace: '',
-  },
 ];

@@ -23,7 +23,7 @@ export type Setup = MemberOptions<Options> & { readonly ids?: readonly NodeId[] 
 /** Members on a virtual clock, each with its own link to a shared store. `a` is the first primary. */
 class PrimaryBackupFixture<Node extends AnyNode> {
   cluster!: LogCluster<Node, Options>;
-  /** The errors that members passed to `onError`. */
+  /** The errors that members passed to `onError`, and their failures. */
   readonly errors: unknown[] = [];
   readonly store: CoordinationStore;
   readonly #links = new Map<NodeId, StoreLink>();
@@ -108,8 +108,11 @@ async function start<Node extends AnyNode>(open: (options: Options) => Promise<N
   const scene = new PrimaryBackupFixture<Node>(store);
   onTestFinished(() => store.close());
   const onError = (error: unknown): void => void scene.errors.push(error);
-  const openLinked = (options: Options): Promise<Node> =>
-    open({ ...options, key: KEY, onError, store: scene.link(options.transport.id).store });
+  const openLinked = async (options: Options): Promise<Node> => {
+    const node = await open({ ...options, key: KEY, onError, store: scene.link(options.transport.id).store });
+    (node as unknown as AsyncPrimaryBackupNode).on('failed', onError);
+    return node;
+  };
   for (const id of ids.slice(1)) scene.link(id).fault = 'silent';
   const cluster = await startLogCluster<Node, Options>(openLinked, { ...setup, ids });
   scene.cluster = cluster;
