@@ -67,7 +67,6 @@ describe('appends that arrive early', () => {
     expect([append(3), append(2)]).toEqual([1, 2]);
   });
 
-
   it('are dropped in a new term', () => {
     const { append } = follower();
     append(3);

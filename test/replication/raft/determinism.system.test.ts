@@ -35,7 +35,9 @@ function run(seed: number, counts?: StateCounts): unknown[] {
   if (seed % 4 === 0) {
     // Random inputs rarely start a snapshot transfer.
     const refusal = { success: false, prevLogIndex: 4, conflictTerm: 0, conflictIndex: 1, round: 0 } as const;
-    server.lead().receive('b', { type: 'appendEntriesReply', term: server.state.currentTerm, ...refusal });
+    server.elect();
+    server.stored();
+    server.receive('b', { type: 'appendEntriesReply', term: server.state.currentTerm, ...refusal });
   }
   const { machine } = server;
   const inputs = new RandomInputs(seededRandom(seed), () => machine.state(), raftElectionMessages);

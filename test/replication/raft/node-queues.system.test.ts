@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { isQuorateError } from '../../../src/entries/core.ts';
-import { NotLeaderError, type RaftNode } from '../../../src/entries/raft.ts';
+import { type RaftNode } from '../../../src/entries/raft.ts';
 import { intercept } from '../../io/requests/intercept.ts';
 import { line, recordEvents, numberedLines, startCluster, write } from './node-cluster.ts';
 

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { uncaughtDuring } from '../raft/node-cluster.ts';
 import { defineState, map, type AnyState } from '../../../src/entries/state.ts';
 import { CALLS, ids, StateCluster } from './cluster.ts';
 import { restoredFrom } from './state-log.ts';
@@ -103,7 +104,9 @@ describe('a cluster that replicates calls', () => {
 
   it('fails a member that starts with a later state version', async () => {
     const [cluster, onError] = [await withCalls(), vi.fn()];
-    await restart(cluster, ['a'], defineState(collections, booking.commands, queries, { version: 2 }), { onError });
+    await uncaughtDuring(async () => {
+      await restart(cluster, ['a'], defineState(collections, booking.commands, queries, { version: 2 }), { onError });
+    });
     expect(cluster.replicas.get('a')!.status().failed?.message).toContain('keep the state at version 1');
   });
 

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { uncaughtDuring } from '../../../replication/raft/node-cluster.ts';
 import { openApp, type AppOptions } from '../../../../src/entries/app.ts';
 import { resolveStoreChoice } from '../../../../src/tools/cli/store/choice.ts';
 import { connectTo } from '../../../../src/tools/cli/store/connect.ts';
@@ -80,9 +81,12 @@ it('the `join` option does not admit a voter that was refused after losing its d
   await Promise.all([first.ready(), second.ready(), third.ready()]);
   await third.close();
   const empty = { directory: join(folder, 'empty'), onError: log };
-  await (await open('c', all, empty)).close();
-  await using returned = await open('c', all, { ...empty, join: true });
-  await expect.poll(() => returned.member!.status().failed).toBeTruthy();
+  const uncaught = await uncaughtDuring(async () => {
+    await (await open('c', all, empty)).close();
+    await using returned = await open('c', all, { ...empty, join: true });
+    await expect.poll(() => returned.member!.status().failed).toBeTruthy();
+  });
+  expect(uncaught).toContainEqual(expect.objectContaining({ code: 'journal-lost' }));
 });
 
 it('`exitOnFailure` reports a member failure to `onError`, and exits with code 1', async () => {

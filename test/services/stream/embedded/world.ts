@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'node:events';
 import type { Journal } from '../../../../src/entries/core.ts';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
 import type { NewRecord, StoredRecord, StreamEngine, StreamInfo } from '../../../../src/entries/stream.ts';
@@ -123,6 +124,7 @@ export class World {
     const streams = await this.run(opening).catch((error: unknown) =>
       transport.close().then(() => Promise.reject(error)),
     );
+    (streams.member.node as unknown as EventEmitter).on('failed', (error) => this.errors.push(error));
     this.running.set(id, streams);
     return streams;
   }
