@@ -63,6 +63,7 @@ export default {
   // Parts of types that programs never name.
   intentionallyNotExported: [
     'Site', // what kinds of merged values are made with
+    ...['WithPlainBytes', 'WithoutBufferParameters'],
     ...['Call', 'LocalCall', 'Warn', 'storeState', 'Collection', 'ChangeLog', 'StoredTransaction', 'ErrorEmitter'],
     ...[
       'ReadableState',

@@ -19,7 +19,7 @@ type HasBuffer<Value, Depth extends readonly 0[] = []> = unknown extends Value
             ? HasBuffer<Value[keyof Value], [...Depth, 0]>
             : false;
 
-/** A value as a register returns it: each `Buffer` has become a plain `Uint8Array`. @group Inner */
+/** A value as a register returns it: each `Buffer` has become a plain `Uint8Array`. */
 export type WithPlainBytes<Value> =
   true extends HasBuffer<Value>
     ? Value extends Uint8Array
@@ -27,7 +27,7 @@ export type WithPlainBytes<Value> =
       : { [Key in keyof Value]: WithPlainBytes<Value[Key]> }
     : Value;
 
-/** Rejects change functions that declare a parameter with a `Buffer`, which they would never get. @group Inner */
+/** Rejects change functions that declare a parameter with a `Buffer`, which they would never get. */
 export type WithoutBufferParameters<Changes extends ChangeFunctions> = {
   readonly [Name in keyof Changes]: true extends HasBuffer<Parameters<Changes[Name]>[number]>
     ? 'a change function gets a plain Uint8Array: declare that instead of Buffer'
