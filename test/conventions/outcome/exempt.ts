@@ -109,7 +109,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
   'one atomic write to a journal; the crash tests of the journal cover a failure at each step': `
     AsyncPrimaryBackupNode.snapshot EncryptedJournal.append EncryptedJournal.checkpoint FileJournal.append
     FileJournal.checkpoint Journal.append Journal.checkpoint LeaderLogNode.snapshot MemoryJournal.append
-    MemoryJournal.checkpoint MultiPaxosNode.snapshot checkpoint`,
+    MemoryJournal.checkpoint MultiPaxosNode.snapshot`,
   'prepares files that nothing uses until its last step': `
     Agent.fetch AgentClient.deploy BackupCall.backUp Fleet.deploy backupFileJournal seedNewCluster`,
   'needs several servers or sockets; it tracks its writes with `asOneCall`, like the row of `XaBranches.settle`': `
