@@ -33,7 +33,6 @@ async function main(): Promise<void> {
   installBenchPackages();
   chooseBuilds(flags.against === false ? [] : (flags.against ?? DEFAULT_BUILDS));
   const file = new URL(`../../bench/suites/${suite}.ts`, import.meta.url);
-  process.env['NODE_ENV'] = 'production'; // otherwise replicated commands run twice, as a check
   const { default: makeCases, report = table, defaults = DEFAULTS } = (await import(file.href)) as SuiteModule;
   const { seconds = defaults.seconds, rounds = defaults.rounds, warmUp = Math.min(rounds - 1, 6), only = [''] } = flags;
   const { blocks = Math.min(Math.ceil(rounds / 6), 3) } = flags;

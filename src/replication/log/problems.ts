@@ -23,8 +23,6 @@ import { rejoinRemedy, seeRecoveryGuide } from './log-errors.ts';
  * - `disk-stalled`: the disk of this node finishes no write;
  * - `clock-differs`: the member's wall clock differs from this node's by more than a second; only members of a
  *   replicated state check this;
- * - `state-differs`: a command of a replicated state had a different effect on that member, while the log held calls
- *   instead of updates;
  * - `version-differs`: the member's program cannot use the data of a replicated state, or a migration has failed;
  * - `failed`: this node has stopped for another reason.
  */
@@ -42,7 +40,6 @@ export type MemberProblemReason =
   | 'journal-corrupt'
   | 'disk-stalled'
   | 'clock-differs'
-  | 'state-differs'
   | 'version-differs'
   | 'failed';
 

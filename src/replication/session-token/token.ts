@@ -27,15 +27,13 @@ const VERSION = '1';
 
 /**
  * Replaces the position of a retired shard: a shard that no replica will wait for again, so that sessions can drop it.
- * Real positions have no leading zero. Compatibility: earlier versions parse the marker as position 0.0, which is
- * harmless: no replica waits for it, and no session moves backwards.
+ * Real positions have no leading zero.
  */
 const RETIRED = '=00.0';
 
 /**
  * The marker, in a token string, for a covered shard: one whose position is implied by the rest of the token. The
  * shard's index follows the marker. A session drops such a shard, unless it has since seen a higher index.
- * Compatibility: earlier versions read the marker as an ordinary position in epoch 0.
  */
 const COVERED = '=00.';
 

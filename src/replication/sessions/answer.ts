@@ -48,7 +48,7 @@ export type SessionAnswer<Result = unknown> =
   | {
       readonly type: 'refused';
       readonly code: SessionRefusal;
-      /** Compatibility: a refusal that clients of the first version do not know; those clients use `code`. */
+      /** A more precise refusal than `code`, which it replaces. */
       readonly reason?: SessionRefusal;
     };
 

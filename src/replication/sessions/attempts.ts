@@ -103,10 +103,7 @@ export class BatchedCalls implements RetriedCall {
   trackLate(request: LateRequest): void {
     let unreleasedCalls = this.#calls.length;
     const release = (): void => void (--unreleasedCalls === 0 && request.release());
-    // Compatibility: an older member refuses a batch with a single answer. The retry handles that refusal.
-    const answerList = new Promise<unknown[]>(
-      (resolve) => void request.answer.then((all) => Array.isArray(all) && resolve(all)),
-    );
+    const answerList = request.answer as Promise<readonly unknown[]>;
     for (const [at, call] of this.#calls.entries()) {
       if (call === undefined) release();
       else call.trackLate({ ...request, answer: answerList.then((answers) => answers[at]), release });

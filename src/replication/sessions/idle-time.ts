@@ -7,7 +7,7 @@
  */
 import { maxStepMs } from './log-time.ts';
 import { FIRST_RULES } from './rules.ts';
-import { encodeSessionCommand } from './session-command.ts';
+import { encodeSessionCommand, sessionRules } from './session-command.ts';
 import type { SessionState, SessionTable } from './table.ts';
 
 /** An `open` that is refused or lost is never applied, so only this many ids are remembered. */
@@ -39,8 +39,12 @@ export class IdleTime {
 
   /** Call it after an `open` command with this timestamp has opened the session. */
   opened(table: SessionTable, session: SessionState, stampMs: number): void {
-    if (table.rules === FIRST_RULES) return; // the log time follows every timestamp
     const isProposedHere = this.#proposedIds.delete(session.id);
+    if (table.rules === FIRST_RULES) {
+      // These rules evict sessions that are in use, so the first new session ends them. If that fails, the next does.
+      if (isProposedHere) this.propose?.(sessionRules()).catch(() => {});
+      return;
+    }
     const { aheadMs, number } = session;
     const stepMs = maxStepMs(table.limits.sessionTimeoutMs);
     if (table.size === 1) this.#furthestMs = aheadMs; // there is no other session to expire

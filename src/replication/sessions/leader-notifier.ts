@@ -7,9 +7,6 @@ import type { NodeId } from '../../base/core/node-id.ts';
 import { unlessAborted } from '../../base/waiting/index.ts';
 import type { ReplicatedLog } from '../log/replicated-log.ts';
 
-/** Members whose transport announces this feature answer a {@link LeaderPoll}. */
-export const LEADER_POLL_FEATURE = 'leader-news';
-
 /** A long poll, which a member answers once the leader differs from `$leader`. */
 export interface LeaderPoll {
   readonly $leader: NodeId | null;

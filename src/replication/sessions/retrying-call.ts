@@ -14,7 +14,6 @@ import type { CallOptions } from '../../io/requests/call-options.ts';
 import type { LateRequest } from '../../io/requests/late-requests.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import { currentTrace } from '../../io/requests/traced.ts';
-import { NotLeaderError } from '../log/log-errors.ts';
 import { parseAnswer, refusalError, type SessionAnswer } from './answer.ts';
 import { Attempts, type RetriedCall } from './attempts.ts';
 
@@ -35,6 +34,8 @@ export interface Proposer<Result = unknown> {
   readonly news?: (() => AbortSignal) | undefined;
   /** Whether `propose` takes the call as a third argument, and passes late answers to it. @internal */
   readonly passesLateAnswers?: boolean | undefined;
+  /** Whether no retry through this proposer can overcome an error. @internal */
+  readonly isFinal?: ((error: unknown) => boolean) | undefined;
 }
 
 /** Proposes one attempt of a call. A custom proposer gets only the documented arguments. */
@@ -94,11 +95,6 @@ export type SessionRetryRules = Required<RepeatOptions> & { readonly warnOnce: W
 /** How early a platform's timers may fire. */
 const TIMER_SLACK_MS = 1;
 
-/** After this many `not-leader` errors that name another leader, warn that the proposer does not follow redirects. */
-const WARN_AFTER_REDIRECTS = 10;
-const FOLLOWER_WARNING =
-  'a session keeps proposing on a follower, and waits until that node leads; open it on a LeaderRoute, or set forwardProposals: true on all members (Raft and Zab)';
-
 /**
  * Whether a session should retry a command after this error. True if the outcome is unknown, if the cause is temporary
  * (such as `not-leader` or `overloaded`), or if the peer has closed, since another member may lead by then. False for
@@ -138,6 +134,10 @@ export interface CallOwner<Call, Result> {
   encode(call: Call): Uint8Array;
   answered(call: Call, answer: SessionAnswer<Result>): void;
   failed(call: Call, error: unknown): void;
+  /** Called when an attempt has failed, and its call backs off. */
+  backsOff?(): void;
+  /** Called instead of {@link RetryingCall.resume} when a backoff ends, so that the owner can keep its calls in order. */
+  resumeAll?(): void;
 }
 
 /**
@@ -161,7 +161,6 @@ export class RetryingCall<Call, Result> implements RetriedCall {
   #attemptCount = 0;
   /** The abandoned attempts that may still be answered. Created lazily, because attempts are rarely abandoned. */
   #earlierAttempts: Attempts | undefined;
-  #redirects = 0;
   #retrySignal: AbortSignal | undefined;
   /** Whether any attempt had an unknown outcome, so that the command may have been applied. */
   #mayBeApplied = false;
@@ -258,14 +257,11 @@ export class RetryingCall<Call, Result> implements RetriedCall {
   }
 
   #retryOrFail(error: unknown): void {
-    const { repeat, warnOnce } = this.#owner.rules;
+    const { proposer, rules } = this.#owner;
     // The first retry gets the cached result, which has passed `resultCodec`, and so may be encodable.
-    const isHopeless = isUnencodable(error) && isUnencodable(this.#lastFailure);
-    if (!repeat(error) || isHopeless)
+    const isHopeless = (isUnencodable(error) && isUnencodable(this.#lastFailure)) || proposer.isFinal?.(error) === true;
+    if (!rules.repeat(error) || isHopeless)
       return this.#fail(this.#mayBeApplied ? withUnknownOutcome(error, { suffix: MAYBE_APPLIED }) : error);
-    const isRedirect = this.#retrySignal === undefined && error instanceof NotLeaderError && error.leader !== null;
-    if (isRedirect && ++this.#redirects === WARN_AFTER_REDIRECTS)
-      warnOnce(FOLLOWER_WARNING, 'not-leader', () => FOLLOWER_WARNING);
     this.#lastFailure = error;
     this.#mayBeApplied ||= !isQuorateError(error) || error.outcome === 'unknown';
     this.#backOff();
@@ -276,14 +272,25 @@ export class RetryingCall<Call, Result> implements RetriedCall {
     const retrySignal = this.#retrySignal;
     if (retrySignal?.aborted === true) this.#attemptCount = 1;
     const delayMs = backOffMs({ backoffMs: minPauseMs, maxBackoffMs: maxPauseMs }, this.#attemptCount, random);
-    const cancel = clock.after(delayMs, () => (unwatch?.(), this.#attempt()));
-    const retryNow = (): void => {
-      cancel();
-      this.#attemptCount = 0;
-      this.start();
-    };
-    const unwatch = retrySignal && onAbort(retrySignal, retryNow);
+    const owner = this.#owner;
+    const resume = (): void => (owner.resumeAll === undefined ? this.resume() : owner.resumeAll());
+    const cancel = clock.after(delayMs, resume);
+    const unwatch = retrySignal && onAbort(retrySignal, resume);
     this.#cancelBackoff = () => (cancel(), unwatch?.());
+    owner.backsOff?.();
+  }
+
+  /**
+   * Ends the backoff, if there is one, and makes the next attempt.
+   *
+   * @param hasProgressed - whether an earlier command has ended meanwhile, so that the next backoff is short again
+   */
+  resume(hasProgressed = false): void {
+    if (this.#cancelBackoff === null || this.#isSettled) return;
+    this.#cancelBackoff();
+    this.#cancelBackoff = null;
+    if (hasProgressed || this.#retrySignal?.aborted === true) this.#attemptCount = 0;
+    this.start();
   }
 
   /** Fails the command with a `TimeoutError`. */

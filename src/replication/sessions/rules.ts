@@ -3,8 +3,7 @@ import { QuorateError } from '../../base/core/errors.ts';
 /*
  * The session rules decide when sessions expire or are evicted. Their version is part of the replicated state, so that
  * members of all releases agree. A log starts at version 1, and a command upgrades it by one version; a command that
- * skips a version has no effect on any member. A new log may only start with rules that all its members support, so
- * each new version needs its own feature in `FEATURES` of `core`.
+ * skips a version has no effect on any member. A new log may only start with rules that all its members support.
  *
  * 1. The log time follows the highest timestamp, in bounded steps. A session beyond `maxSessions` evicts the least
  *    recently used session.
@@ -12,9 +11,7 @@ import { QuorateError } from '../../base/core/errors.ts';
  *    unless another session has expired.
  */
 
-/**
- * Compatibility: the rules of the first release. They must never change, because existing logs are replayed with them.
- */
+/** Stored format: every log starts under these rules. They must never change, because logs are replayed with them. */
 export const FIRST_RULES = 1;
 
 /** The newest rules that this release supports. */

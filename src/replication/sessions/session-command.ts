@@ -198,9 +198,7 @@ export function sessionLimits(limits: Partial<SessionLimits>): Uint8Array {
 
 /**
  * Returns the command that switches all members to the newest session rules, answered with `{ type: 'done' }`. New logs
- * start with these rules. Compatibility: a log created by the first build of 0.1.0 needs this command. Propose it once,
- * when no server runs that build and none will be downgraded to it: such a server would keep the old rules, and its
- * state would diverge. Applying it twice is harmless.
+ * start with these rules, and the leader of an older log proposes this command itself. Applying it twice is harmless.
  */
 export function sessionRules(): Uint8Array {
   return encodeSessionCommand({ type: 'rules', rules: NEWEST_RULES, payload: null });

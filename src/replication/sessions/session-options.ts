@@ -27,7 +27,7 @@ export interface SessionOptions extends RepeatOptions, ReportOptions {
    * How many commands the session may send, counted from its oldest unanswered command. If the log's limit is lower,
    * that limit applies.
    *
-   * @defaultValue the log's limit. Set it to 1 to apply this session's commands in the order of the calls
+   * @defaultValue the log's limit
    */
   readonly maxOutstanding?: number;
   /**
@@ -41,8 +41,8 @@ export interface SessionOptions extends RepeatOptions, ReportOptions {
    * Whether an idle session is kept alive. It then sends 20 commands per session timeout: by default, one every three
    * minutes.
    *
-   * @defaultValue `false`: an idle client sends nothing, and its session expires after the session timeout, by default
-   * one hour
+   * @defaultValue `false`: an idle client sends nothing. Its session expires after the session timeout, by default one
+   * hour, and its next command opens it again
    */
   readonly keepAlive?: boolean;
 }

@@ -18,6 +18,7 @@ import {
   type StateMachine,
 } from '../log/state-machine.ts';
 import type { SessionAnswer, SessionRefusal } from './answer.ts';
+import { CommandOrder, outOfOrderError } from './command-order.ts';
 import { IdleTime } from './idle-time.ts';
 import type { SessionLimits } from './limits.ts';
 import { NO_RESULT, CachedResult } from './cached-result.ts';
@@ -51,10 +52,7 @@ export interface SessionMachineStatus {
   readonly results: number;
   /** The log's time, derived from the timestamps of its commands, in milliseconds since the Unix epoch. */
   readonly logTimeMs: number;
-  /**
-   * The version of the log's session rules, currently 2. Compatibility: absent under the rules of the first build of
-   * 0.1.0: see `sessionRules`.
-   */
+  /** The version of the log's session rules, currently 2; absent for version 1. */
   readonly rules?: number;
   /** The limits in force at this point of the log. */
   readonly limits: SessionLimits;
@@ -167,6 +165,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #minResultBytes: SessionTraits<Result>['minResultBytes'];
   readonly #warnsOfMalformed: boolean;
   readonly #idleTime = new IdleTime();
+  readonly #order = new CommandOrder();
   #warnOnce = warnOnce;
   #table = new SessionTable();
   /** Delegates to the wrapped state machine, if that has this method. */
@@ -183,7 +182,10 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     registerWrapper(this, {
       inner: machine,
       setWarner: (nodeWarner) => (this.#warnOnce = nodeWarner),
-      setProposer: (propose) => (this.#idleTime.propose = propose),
+      setProposer: (node) => {
+        this.#idleTime.propose = (command) => node.propose(command);
+        node.on('leader', () => this.leaderChanged());
+      },
     });
   }
 
@@ -231,6 +233,24 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     if (command?.type === 'command' && this.#table.find(command.session)?.results.get(command.sequence)) return;
     const payload = command !== null && 'payload' in command ? command.payload : null;
     if (payload !== null) runCheckCommand(this.#machine, payload);
+    if (!this.admit(command)) throw outOfOrderError();
+  }
+
+  /** Whether a command may enter the log now, in which case the caller must propose it. See {@link CommandOrder}. */
+  admit(command: SessionCommand | null): boolean {
+    return command?.type !== 'command' || this.#order.admit(command, this.#table);
+  }
+
+  /** Like {@link admit}, for commands that enter the log together or not at all. */
+  admitAll(commands: readonly (SessionCommand | null)[]): boolean {
+    if (commands.every((command) => this.admit(command))) return true;
+    for (const command of commands) if (command?.type === 'command') this.#order.retract(command);
+    return false;
+  }
+
+  /** Call it when the leader changes. */
+  leaderChanged(): void {
+    this.#order.forget();
   }
 
   firstCommand(): Uint8Array {
@@ -255,10 +275,9 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     this.#idleTime.restored(table);
   }
 
-  /** The number of the least recently used session. */
-  get longestIdleSession(): number | undefined {
-    const [session] = this.#table.sessions();
-    return session?.number;
+  /** The numbers of the open sessions, least recently used first. */
+  *sessionNumbers(): Generator<number> {
+    for (const { number } of this.#table.sessions()) yield number;
   }
 
   status(): SessionMachineStatus {
@@ -374,8 +393,7 @@ function addToBatch<Result>(batch: Batch<Result>, command: CommittedCommand, cac
 }
 
 function openedAnswer({ rules, limits }: SessionTable, session: SessionState | null): SessionAnswer<never> {
-  // The session table is full. Compatibility: the code is `overloaded` because clients of the first release do not know
-  // `too-many-sessions`; they retry until a slot is free.
+  // The session table is full.
   if (session === null) return { type: 'refused', code: 'overloaded', reason: 'too-many-sessions' };
   const { number, lowest, results } = session;
   const answer = { type: 'opened', session: number, used: lowest > 1 || results.size > 0, limits } as const;

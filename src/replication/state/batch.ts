@@ -1,6 +1,7 @@
 /** Encodes several commands of a replicated state as one log entry, and splits such entries again. */
 import { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
 import { allocateBytes, copyBytes } from '../../base/core/bytes.ts';
+import { QuorateError } from '../../base/core/errors.ts';
 import { withTimestamp } from './calls/stamp.ts';
 
 /*
@@ -40,6 +41,11 @@ export function stampedBatch(batch: Uint8Array, timeMs: number): Uint8Array {
     at += command.length;
   }
   return entry;
+}
+
+/** The error for a batch that a member does not accept. Code `no-batches`, which never reaches a caller. */
+export function noBatchesError(): QuorateError {
+  return new QuorateError('no-batches', 'this member takes one command in each request');
 }
 
 /** Whether an entry claims to be a batch. */

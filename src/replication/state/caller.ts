@@ -68,8 +68,8 @@ interface PendingQuery {
 interface PendingSession {
   readonly session: Promise<Session<CallResult>>;
   readonly controller: AbortController;
-  /** How many calls are waiting for the session to open. */
-  calls: number;
+  /** The calls that wait for the session to open, oldest first. */
+  readonly calls: Set<(session: Session<CallResult>) => void>;
 }
 
 /** The message on the tracing channel `quorate:call`: one call of a command or query, including its retries. */
@@ -194,40 +194,48 @@ export class Caller {
   }
 
   /** Opens the session, then proposes the command. */
-  async #openAndPropose(payload: Uint8Array, options: CallOptions | undefined): Promise<CallResult> {
-    return (await this.#waitForSession(options)).propose(payload, options);
+  #openAndPropose(payload: Uint8Array, options: CallOptions | undefined): Promise<CallResult> {
+    return this.#withSession(options, (session) => session.propose(payload, options));
   }
 
-  /** Retries on a new session if the session expired and the command certainly did not run. Otherwise throws. */
+  /** Retries on a session with a new id if the old session could not be opened again. Otherwise throws. */
   #retryOrThrow(name: string, error: unknown, payload: Uint8Array, options: CallOptions | undefined): Promise<unknown> {
     if (isQuorateError(error, 'timeout')) throw this.#timeoutError(name, error);
     if (!isQuorateError(error, 'session-expired')) throw isQuorateError(error) ? withCallerStack(error) : error;
-    // The first command that finds the session expired opens a new session for all.
+    if (error.outcome === 'unknown') throw error;
+    // The first command that fails so opens a new session for all.
     if (this.#session?.status().expired === true) {
-      this.#opening = null; // this client was silent for too long
+      this.#opening = null;
       this.#session = null;
     }
-    if (error.outcome === 'unknown') throw error;
     return this.#openAndPropose(payload, options).then(unwrapResult);
   }
 
   /** Opens the session eagerly. If that fails, the first command tries again. */
   async open(): Promise<void> {
-    if (!this.#closeController.signal.aborted) await this.#waitForSession(undefined);
+    if (!this.#closeController.signal.aborted) await this.#withSession(undefined, () => Promise.resolve());
   }
 
-  /** Waits for the session. Opening is aborted once no call waits for it, since it keeps the process alive. */
-  async #waitForSession(options: CallOptions | undefined): Promise<Session<CallResult>> {
+  /** Calls `use` once the session is open. Opening is aborted once no call waits, since it keeps the process alive. */
+  async #withSession<Value>(
+    options: CallOptions | undefined,
+    use: (session: Session<CallResult>) => Promise<Value>,
+  ): Promise<Value> {
     if (this.#closeController.signal.aborted) throw new ClosedError('the client of the state');
     const signal = checkSignal(options?.signal);
+    if (this.#session !== null) return use(this.#session);
     const opening = (this.#opening ??= this.#open());
-    opening.calls++;
+    let result: Promise<Value> | undefined;
+    const call = (session: Session<CallResult>): void => void (result = use(session));
+    opening.calls.add(call);
     try {
-      const session = await unlessAborted(opening.session, signal);
-      if (this.#opening === opening) this.#session = session;
-      return session;
+      return await unlessAborted(
+        opening.session.then(() => result!),
+        signal,
+      );
     } finally {
-      if (--opening.calls === 0 && this.#session === null) void this.#abandonSession(opening);
+      opening.calls.delete(call);
+      if (opening.calls.size === 0 && this.#session === null) void this.#abandonSession(opening);
     }
   }
 
@@ -235,7 +243,14 @@ export class Caller {
     const { clock, random, callTimeoutMs, route, keepAlive = false, reporting } = this.#options;
     const controller = new AbortController();
     const options = { clock, random, callTimeoutMs, keepAlive, signal: controller.signal, ...reporting };
-    return { session: openSession(new CommandRequests(route, clock), options), controller, calls: 0 };
+    const session = openSession(new CommandRequests(route, clock), options).then((opened) => {
+      if (this.#opening === opening) this.#session = opened;
+      // In one tick, so that no later command overtakes them.
+      for (const call of opening.calls) call(opened);
+      return opened;
+    });
+    const opening: PendingSession = { session, controller, calls: new Set() };
+    return opening;
   }
 
   async #abandonSession(opening: PendingSession): Promise<void> {

@@ -140,7 +140,7 @@ export class ClockCheck {
   async #measureOffset(member: NodeId): Promise<number | null> {
     const { time, timeOf } = this.#options;
     const sentAt = time.localTime();
-    // The member may be down. Compatibility: an older version does not answer.
+    // The member may be down.
     const memberTime = await timeOf(member).catch(() => null);
     if (typeof memberTime !== 'number' || !Number.isFinite(memberTime)) return null;
     return memberTime < sentAt ? memberTime - sentAt : Math.max(memberTime - time.localTime(), 0);

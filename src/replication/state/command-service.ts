@@ -2,9 +2,8 @@
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import { trace, tracingChannel, type TracedProposal } from '../../io/requests/traced.ts';
 import type { ReplicatedLog } from '../log/replicated-log.ts';
-import { noBatchesError } from '../sessions/leader-route.ts';
 import { plainCommand } from '../sessions/session-command.ts';
-import { splitBatch, encodeBatch, isBatch, stampedBatch } from './batch.ts';
+import { splitBatch, encodeBatch, isBatch, noBatchesError, stampedBatch } from './batch.ts';
 import { Batcher } from './batcher.ts';
 import { notRunError, type CommandAnswer } from './call-result.ts';
 import { withTimestamp } from './calls/stamp.ts';
@@ -45,8 +44,8 @@ export type Gate = (command: Uint8Array, propose: () => Promise<CommandAnswer>) 
 
 /**
  * Proposes session commands to the log. The log holds either calls, which every member runs, or updates, which are the
- * changes that the primary computed (`contents.chain` is then set). The log switches from calls to updates once no
- * member requires calls.
+ * changes that the primary computed (`contents.chain` is then set). A log of calls switches to updates
+ * unless the state has a collection that cannot apply them.
  */
 export class CommandService {
   /** Lets a built-in state enforce its own limits. */

@@ -39,7 +39,7 @@ export class StateContents {
 
   set chain(chain: UpdateChain | null) {
     if (chain !== null && !this.store.canRedo) {
-      const remedy = "first start the members with replicate: 'calls'";
+      const remedy = 'give the collection a redo method, or use a built-in collection';
       throw new QuorateError(
         'not-supported',
         `the log holds updates, but a custom collection of this program cannot apply them; ${remedy}`,

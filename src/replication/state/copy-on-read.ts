@@ -1,9 +1,8 @@
 /**
  * Stored values are frozen, but JavaScript cannot freeze a byte array. So a command gets copies of the bytes that it
- * reads, and any changes to the copies are stored when it ends.
+ * reads, and it fails if it changes a copy without storing it.
  */
 import { equalBytes, isBytes } from '../../base/core/bytes.ts';
-import { copyForStorage } from './collections/stored-value.ts';
 import { copySealed } from './seal.ts';
 
 /**
@@ -12,8 +11,6 @@ import { copySealed } from './seal.ts';
  */
 export interface ValueOwner<Position = unknown, V = unknown> {
   storedAt(position: Position): V | undefined;
-  /** Stores new deep-frozen values, and records the changes. Order and expiry are preserved. */
-  replace(values: ReadonlyMap<Position, V>): void;
 }
 
 interface ValueCopy {
@@ -24,7 +21,7 @@ interface ValueCopy {
 
 /**
  * Copies the values with byte arrays that one command reads, so that rollback and open snapshots keep the original
- * bytes. In-place changes to the copies are written back when the command ends.
+ * bytes.
  */
 export class CopyOnRead {
   /** Keyed by the stored value. */
@@ -40,19 +37,11 @@ export class CopyOnRead {
     return this.#copies.get(stored)!.copy as V;
   }
 
-  /**
-   * Stores the changed copies, except where the command has replaced or removed the value. Returns whether there were
-   * any.
-   */
-  writeBack(): boolean {
-    const changed = new Map<ValueOwner, Map<unknown, unknown>>();
-    for (const [stored, { owner, position, copy }] of this.#copies) {
-      if (owner.storedAt(position) !== stored || !isChanged(stored, copy)) continue;
-      if (!changed.has(owner)) changed.set(owner, new Map());
-      changed.get(owner)!.set(position, copyForStorage(copy));
-    }
-    for (const [owner, values] of changed) owner.replace(values);
-    return changed.size > 0;
+  /** Whether the command has changed a copy, and has neither replaced nor removed the stored value. */
+  get hasUnstoredChange(): boolean {
+    for (const [stored, { owner, position, copy }] of this.#copies)
+      if (owner.storedAt(position) === stored && isChanged(stored, copy)) return true;
+    return false;
   }
 }
 

@@ -8,7 +8,7 @@ import { WakeablePause } from '../../base/waiting/index.ts';
 import { isExpectedError } from '../../io/driver/node-events.ts';
 import type { ReplicatedLog } from '../log/replicated-log.ts';
 import { resolveLimits, type SessionLimits } from '../sessions/limits.ts';
-import { plainCommand, sessionLimits } from '../sessions/session-command.ts';
+import { plainCommand, sessionLimits, sessionRules } from '../sessions/session-command.ts';
 import { encodeCall, type StateCall } from './command.ts';
 import type { CommandService } from './command-service.ts';
 import type { CollectionMachine } from './machine.ts';
@@ -62,7 +62,7 @@ function describeLimits({ maxSessions, sessionTimeoutMs }: StateSessionLimits): 
 
 /**
  * Announces this member's program (its command names and state version) in the log. On the leader it also sets the
- * session limits, removes departed members, and switches the log to updates once all members support that.
+ * session rules and limits, removes departed members, and switches the log to updates.
  */
 export class Housekeeping {
   readonly #options: HousekeepingOptions;
@@ -132,6 +132,7 @@ export class Housekeeping {
     if (updateChain === null && programs.areReadyForBatches(Object.keys(addresses)))
       return proposalOf({ name: BATCHES, args: [] });
     if (leader !== id) return null;
+    if (machine.sessions().rules === undefined) return () => propose(sessionRules());
     if (!this.#hasSessionLimits()) return () => propose(sessionLimits(this.#limits));
     const departedMember = programs.members.find((member) => !Object.hasOwn(addresses, member));
     if (departedMember !== undefined) return proposalOf(announcement(departedMember, null));

@@ -49,11 +49,6 @@ export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal
   readonly serveBackup?: ServeBackup;
   /** Whether this replica shares a consensus node that another replica owns. See `SharedMachine`. */
   readonly sharesNode?: boolean;
-  /**
-   * Whether this member requires the log to replicate the commands themselves (`replicate: 'calls'`), rather than their
-   * resulting changes.
-   */
-  readonly requiresCallsMode: boolean;
   readonly revertTo: number | undefined;
   readonly sessionLimits: StateSessionLimits;
 }
@@ -96,7 +91,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly #servers: Requests[] = [];
   readonly #lifetime = new Lifetime();
 
-  constructor(settings: CheckedSettings, parts: ReplicaParts<Node>, { onWarning: warn, onRequest }: LogReplicaOptions) {
+  constructor(settings: CheckedSettings, parts: ReplicaParts<Node>, { onRequest }: LogReplicaOptions) {
     const { clock, state: definition } = (this.#settings = settings);
     const { node, machine, requests, transport } = (this.#parts = parts);
     const { id } = transport;
@@ -105,7 +100,6 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     // Once housekeeping is done, open this member's own session. Its entries advance the log's time, without which the
     // sessions of dead clients would never expire.
     const maintenance = (this.#maintenance = new ReplicaMaintenance(settings, parts, {
-      warn,
       propose,
       done: (): Promise<void> => this.#caller.open(),
     }));
@@ -173,13 +167,17 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
 
   /** Starts serving clients, and subscribes to the node's events. */
   #start(leaderNotifier: LeaderNotifier): void {
-    const { node, requests, listeners, sharesNode = false } = this.#parts;
+    const { node, machine, requests, listeners, sharesNode = false } = this.#parts;
     const { group, state, clock } = this.#settings;
     this.#serve(requests, true);
     if (!sharesNode) requests.onClose.add(announceGroup(this.transport, { group, part: state.part ?? 'state' }, clock));
     listeners.add(() => this.#maintenance.applied()).add(() => this.capacity.checkSoon());
     node.on('members', () => this.#clusterChanged());
-    node.on('leader', () => (this.#clusterChanged(), leaderNotifier.leaderChanged()));
+    node.on('leader', () => {
+      machine.leaderChanged();
+      this.#clusterChanged();
+      leaderNotifier.leaderChanged();
+    });
     this.#clusterChanged();
     this.#maintenance.applied();
   }

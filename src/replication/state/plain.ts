@@ -1,11 +1,18 @@
 /**
  * `V`, if it is plain data: null, booleans, numbers, strings, `Uint8Array`s, arrays and plain objects. Any other part,
- * such as a `Date`, a `Map`, a `bigint` or a method, causes a type error.
+ * such as a `Date`, a `Map`, a `bigint` or a method, causes a type error. So does a `Buffer`, because it comes back as
+ * a plain `Uint8Array`. Where the type says `Uint8Array`, you can pass a `Buffer`.
  *
  * It looks ten levels deep. It accepts `any`, `unknown`, type parameters and classes without methods: these are checked
  * only at run time.
  */
 export type Plain<V> = { probe: true } extends PlainTest<V> ? V : PlainParts<V>;
+
+/** Like {@link Plain}, for a value whose type is not used to read it back, so that it may hold a `Buffer`. */
+export type PlainInput<V> = { probe: true } extends PlainTest<V, never> ? V : PlainParts<V, never>;
+
+/** Node's `Buffer`, described without the types of Node.js. */
+type NodeBuffer = Uint8Array & { readonly readUInt8: unknown };
 
 /** Requires each of the named functions to return a {@link Plain} result. */
 export type PlainResults<F> = { readonly [Name in keyof F]: PlainFunction<F[Name]> };
@@ -24,7 +31,7 @@ type ResultOf<F> = F extends (...args: never) => infer Result ? Result : never;
  * The direct test, `Flaws<V> extends never`, would break generic code: the compiler cannot evaluate it for a type
  * parameter, and requires values to match both branches. With this form, it checks only the true branch.
  */
-export type PlainTest<V> = { readonly [Name in Flaws<V> & string]?: unknown };
+export type PlainTest<V, Rejected = NodeBuffer> = { readonly [Name in Flaws<V, Rejected> & string]?: unknown };
 
 /**
  * The plain values that have no fields to check. Uses the wrapper types, because `Readonly` turns a branded primitive
@@ -71,29 +78,40 @@ type IsOpaque<V, Depth extends unknown[]> = unknown extends V
  * `'flaw'` if any part of `V` is not plain data, otherwise `never`. Fields named by symbols are not stored, so they do
  * not count.
  */
-type Flaws<V, Depth extends unknown[] = []> = V extends unknown
+type Flaws<V, Rejected, Depth extends unknown[] = []> = V extends unknown
   ? IsOpaque<V, Depth> extends true
-    ? never
+    ? IsRejected<V, Rejected> extends true
+      ? 'flaw'
+      : never
     : V extends readonly unknown[]
-      ? { [At in keyof V]: Flaws<V[At], [...Depth, 0]> }[number]
+      ? { [At in keyof V]: Flaws<V[At], Rejected, [...Depth, 0]> }[number]
       : V extends NeverPlain
         ? 'flaw'
-        : { [Name in keyof V]-?: Flaws<V[Name], [...Depth, 0]> }[Exclude<keyof V, symbol>]
+        : { [Name in keyof V]-?: Flaws<V[Name], Rejected, [...Depth, 0]> }[Exclude<keyof V, symbol>]
   : never;
+
+/** Whether `V` is the type `Rejected`, which is plain data, but does not come back as it is. */
+type IsRejected<V, Rejected> = unknown extends V ? false : V extends Rejected ? true : false;
 
 /**
  * The plain subset of `V`: `string` for `string | Date`, and an array for an `Iterable`. Other parts become a type that
  * explains the compiler error.
  */
-export type PlainParts<V, Depth extends unknown[] = []> = V extends unknown
-  ? [Flaws<V, Depth>] extends [never]
+export type PlainParts<V, Rejected = NodeBuffer, Depth extends unknown[] = []> = V extends unknown
+  ? [Flaws<V, Rejected, Depth>] extends [never]
     ? V
-    : V extends readonly unknown[]
-      ? { [At in keyof V]: PlainParts<V[At], [...Depth, 0]> }
-      : V extends NeverPlain
-        ? { 'must be plain data': never } | Extract<Uint8Array | string, V> | ArrayFor<V, Depth>
-        : { [Name in keyof V]: Name extends symbol ? V[Name] : PlainParts<V[Name], [...Depth, 0]> }
+    : V extends Rejected
+      ? { 'must be declared as Uint8Array, not Buffer': never }
+      : V extends readonly unknown[]
+        ? { [At in keyof V]: PlainParts<V[At], Rejected, [...Depth, 0]> }
+        : V extends NeverPlain
+          ? { 'must be plain data': never } | Extract<Uint8Array | string, V> | ArrayFor<V, Rejected, Depth>
+          : { [Name in keyof V]: Name extends symbol ? V[Name] : PlainParts<V[Name], Rejected, [...Depth, 0]> }
   : never;
 
-type ArrayFor<V, Depth extends unknown[]> =
-  V extends Iterable<infer Item> ? (Item[] extends V ? readonly PlainParts<Item, [...Depth, 0]>[] : never) : never;
+type ArrayFor<V, Rejected, Depth extends unknown[]> =
+  V extends Iterable<infer Item>
+    ? Item[] extends V
+      ? readonly PlainParts<Item, Rejected, [...Depth, 0]>[]
+      : never
+    : never;

@@ -32,7 +32,7 @@ export interface ProgramVersionInfo {
   readonly reverts: boolean;
   /** Why the member's migration failed; `null` if it has not failed. */
   readonly failure: string | null;
-  /** A checksum of the member's data when the log switched to updates; `null` if there is none. */
+  /** Previous release: 1.1.0 ignores an announcement without this field. Always `null` in ours. */
   readonly origin: string | null;
 }
 
@@ -134,11 +134,6 @@ export class Programs {
   has(member: NodeId, commands: readonly string[]): boolean {
     const known = this.#commands.get(member);
     return known?.size === commands.length && commands.every((name) => known.has(name));
-  }
-
-  /** Whether a member has announced its commands, and `name` is not among them. */
-  isKnownToLack(member: NodeId, name: string): boolean {
-    return this.#commands.get(member)?.has(name) === false;
   }
 
   /** A member's announced version information; `undefined` if there is none. */

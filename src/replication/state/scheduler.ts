@@ -41,8 +41,8 @@ export interface StateSchedulerOptions {
  */
 export class StateScheduler {
   /**
-   * Whether the log format supports expiries and schedules. The format in which every member runs each command
-   * (`replicate: 'calls'`) does not.
+   * Whether the log format supports expiries and schedules. A log of calls, in which every member runs each command,
+   * does not.
    */
   isAvailable = false;
   /** Set during a migration, so that rewriting an entry keeps its expiry. */
@@ -95,7 +95,7 @@ export class StateScheduler {
 
   /** Removes the entry in a slot. Returns it if it is a scheduled call. */
   takeNext(slot = this.next!): DueCall | null {
-    const [name, kind, key] = this.#timetable.current(slot)!;
+    const [name, kind, key] = this.#timetable.storedAt(slot)!;
     const map = this.#map<StateCall>(name, kind);
     const call = kind === SCHEDULE ? map.get(key)! : null;
     map.discard(key);
@@ -173,6 +173,6 @@ export class StateScheduler {
 }
 
 function schedulingUnsupportedError(): QuorateError {
-  const remedy = "upgrade quorate on all members, and remove the option replicate: 'calls'";
+  const remedy = 'remove custom collections from the state, and start all members, so that the log switches to updates';
   return new QuorateError('not-supported', `nothing can expire or be scheduled while the log holds calls; ${remedy}`);
 }

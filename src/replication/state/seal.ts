@@ -1,6 +1,5 @@
 /** Sealing a value validates it as plain data, and makes a deep-frozen copy that a replicated state can store. */
 import { NotEncodableError } from '../../base/codec/encode-error.ts';
-import { warnOnToString } from '../../base/codec/not-a-buffer.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import { shared } from '../../base/core/copies.ts';
 import { isPlain } from '../../base/core/is-plain.ts';
@@ -65,7 +64,7 @@ function sealPart(value: unknown, path: string, depthLeft: number): unknown {
       if (depthLeft === 0) throw new NotEncodableError(path, 'is nested too deep, or holds itself');
       if (!isBytes(value)) return Object.freeze(sealObject(value, path, depthLeft - 1));
       byteArrayCount++;
-      return warnOnToString(new Uint8Array(value));
+      return new Uint8Array(value);
     case 'undefined':
       throw new NotEncodableError(path, 'is undefined; store null, or delete the key');
     default:

@@ -3,7 +3,6 @@
  * writes are recorded in `changes`, where `takeBack` rolls them back and `keep` commits them.
  */
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import type { WarnOnce } from '../../base/core/report.ts';
 import { StateScheduler } from './scheduler.ts';
 import { fieldOf, isRefused, toRefusal, requireSync, type CallResult } from './call-result.ts';
 import { ChangeLog } from './change-log.ts';
@@ -62,13 +61,14 @@ export class Store {
   readonly #warn: Warn | null;
   /** The functions for which a bug was already reported. */
   readonly #reportedBugs = new Set<string>();
-  /** The write guard of each command; empty unless warnings are enabled. */
+  /** The write guard of each command; empty for the library's own states. */
   readonly #guards: ReadonlyMap<string, WriteGuard>;
 
   constructor(definition: AnyState, warn: Warn | null) {
     this.#definition = definition;
     this.#warn = warn;
-    const guarded = warn === null ? [] : [...Object.keys(definition.commands as object), 'migrate', 'revert'];
+    const guarded =
+      definition.isBuiltIn === true ? [] : [...Object.keys(definition.commands as object), 'migrate', 'revert'];
     this.#guards = new Map(guarded.map((name) => [name, new WriteGuard()]));
     const timetable = new Timetable(this.changes);
     this.#add('$agenda', { kind: 'orderedMap', create: () => timetable });
@@ -249,7 +249,7 @@ export class Store {
     try {
       const value = functions[key]!(context === undefined ? state : { ...state, context }, ...args);
       requireSync(name, value);
-      if (context === undefined && this.changes.writeBack()) warnOfMutatedBytes(name, this.changes.warnOnce);
+      if (context === undefined && this.changes.hasUnstoredBytes) throw mutatedBytesError(name);
       return value === undefined ? undefined : { value: seal(value) };
     } catch (error) {
       const refusal = toRefusal(error);
@@ -276,17 +276,9 @@ export function isEmpty(collection: Collection): boolean {
   return true;
 }
 
-/**
- * Warns that a command modified stored bytes in place. Active even in production, because the command may have mistaken
- * them for a private copy.
- */
-function warnOfMutatedBytes(name: string, warnOnce: WarnOnce): void {
-  const remedy = 'store a changed value yourself, and use slice() for a copy that is not to be stored';
-  warnOnce(
-    `bytes of ${name}`,
-    'read-only',
-    () => `${name} changed stored bytes in place, and the change is kept; ${remedy}`,
-  );
+function mutatedBytesError(name: string): QuorateError {
+  const remedy = 'set the changed value, or use slice() for a copy that is not to be stored';
+  return new QuorateError('read-only', `${name} changed a stored Uint8Array in place; ${remedy}`);
 }
 
 function unknownCollection(name: string, kind: string): QuorateError {

@@ -1,6 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
 import { messagePackCodec } from '../../base/codec/messagepack.ts';
-import { warnOnToString } from '../../base/codec/not-a-buffer.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import { MalformedError } from '../../base/core/errors.ts';
 
@@ -41,7 +40,7 @@ export function readValue(reader: ByteReader): unknown {
     case TEXT:
       return reader.text();
     case BYTES:
-      return warnOnToString(reader.block());
+      return reader.block();
     case MESSAGE_PACK:
       return codec.decode(reader.block());
     default:

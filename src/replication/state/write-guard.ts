@@ -8,7 +8,7 @@ const GUARDED_FIELDS = 2000;
 
 /**
  * Detects commands that mutate stored values. Outside strict mode, JavaScript ignores an assignment to a frozen object.
- * So during development a command reads copies whose setters throw. A `Proxy` would also notice new fields, but
+ * So the first calls of a command read copies whose setters throw. A `Proxy` would also notice new fields, but
  * `structuredClone` refuses it.
  */
 export class WriteGuard {

@@ -223,7 +223,7 @@ function leaderOf(all: readonly LogStatus[]): NodeId | null {
 const clusterWideReasons: readonly string[] = ['no-majority', 'no-leader'];
 
 /** Problems that do not stop a member from participating. */
-const nonBlockingReasons: readonly string[] = ['clock-differs', 'state-differs', 'version-differs', 'journal-reverted'];
+const nonBlockingReasons: readonly string[] = ['clock-differs', 'version-differs', 'journal-reverted'];
 
 /** Whether a problem keeps its member from taking part. */
 export function isBlockingProblem({ reason, isRunning }: MemberProblem): boolean {

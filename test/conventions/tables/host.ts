@@ -54,7 +54,6 @@ export default {
   'quorate/host/sessions': {
     plain: `SessionExpiredError isWorthRepeating plainCommand resultOf serveClients sessionLimits sessionRules`,
     rows: {
-      inBatches: { make: 'it ignores its options', waits: { propose: 'it returns the LeaderRoute' } },
       LeaderRoute: {
         make(more, fixture) {
           const { transport, requests } = connectPair(fixture);

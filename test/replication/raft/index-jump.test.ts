@@ -13,6 +13,7 @@ import { indexAfterRestore } from '../../../src/replication/log/restored-index.t
 import { encodeRecord } from '../../../src/replication/consensus/leader-log/record-codec.ts';
 import { copyOf } from '../../io/storage/copy.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
+import { loggingCalls } from '../state/cluster.ts';
 
 const membersOf = (ids: readonly NodeId[]) => Object.fromEntries(ids.map((id) => [id, null]));
 
@@ -47,12 +48,13 @@ describe.each([
   ['Raft', 'updates', RaftNode],
   ['Raft', 'calls', RaftNode],
   ['Zab', 'updates', ZabNode],
-] as const)('a restored state on %s that replicates %s', (_, replicate, Node) => {
-  const state = defineState(
+] as const)('a restored state on %s that replicates %s', (_, format, Node) => {
+  const numbered = defineState(
     { numbers: queue<number>() },
     { next: ({ numbers, context }) => (numbers.push(context.index), context.index) },
     { all: ({ numbers }) => [...numbers] },
   );
+  const state = format === 'calls' ? loggingCalls(numbered) : numbered;
 
   it("keeps the backup's data, and resumes at an index above all lost writes and session tokens", async () => {
     const time = new VirtualTime();
@@ -61,7 +63,7 @@ describe.each([
     const open = (id: NodeId, journal: MemoryJournal, members = [id]) => {
       const transport = network.transport(id);
       return time.settled(
-        openReplicaOn({ transport, journal, clock, state, replicate }, (parts): Promise<ReplicaNode> =>
+        openReplicaOn({ transport, journal, clock, state }, (parts): Promise<ReplicaNode> =>
           Node.open({ ...parts, members: membersOf(members) }),
         ),
       );

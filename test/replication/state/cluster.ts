@@ -1,10 +1,11 @@
 import { seededRandom, type Channel, type Clock, type NodeId, type Transport } from '../../../src/entries/core.ts';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import type { TestClusterOptions } from '../../../src/entries/state/testing.ts';
-import { openClient, openReplica, type AnyState, type Replica, type StateClient } from '../../../src/entries/state.ts';
+import { counter, openClient, openReplica, type AnyState, type Replica, type StateClient } from '../../../src/entries/state.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
+import type { CollectionKind } from '../../../src/replication/state/collections/collection.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
 export const ids: readonly NodeId[] = ['a', 'b', 'c'];
@@ -16,8 +17,12 @@ export const logs: Readonly<Record<string, TestClusterOptions>> = {
   'Multi-Paxos': { openNode: (parts) => MultiPaxosNode.open(parts) },
 };
 
-/** Member options that replicate calls instead of updates. */
-export const CALLS = { replicate: 'calls' } as const;
+/** Adds a collection that cannot apply updates, like those of the store, so that the state's log holds calls. */
+export function loggingCalls<State extends AnyState>(state: State): State {
+  const { kind, create } = counter();
+  const custom: CollectionKind = { kind, create: (changes) => Object.assign(create(changes), { redo: undefined }) as never };
+  return { ...state, collections: { ...(state.collections as object), custom } };
+}
 
 /** Member options for tests that advance the clock by minutes, where heartbeats dominate the run time. */
 export const FEW_HEARTBEATS = { electionTimeoutMs: 5000, heartbeatIntervalMs: 2500 } as const;

@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.ts';
 import { StateLog } from './state-log.ts';
 
@@ -32,17 +32,14 @@ describe('all kinds of collections', () => {
   const odd = [null, false, 0, '', '\u{1f600}\0', -1.5, 2 ** 53 - 1, new Uint8Array(0), [[], {}], 'x'.repeat(70_000)];
   const keys = ['', 0, '0', -1.5, '__proto__', 'constructor', 'ü', '\u{1f600}', 2 ** 40, 'k'];
 
-  it.each([{}, { onWarning: vi.fn() }])('are rolled back when a command throws, with %j', (options) => {
-    const log = new StateLog(state, options);
+  it('are rolled back when a command throws', () => {
+    const log = new StateLog(state);
     expect(log.call('drop', 'k')).toEqual([false, false, false, false]);
     for (const key of ['a', 'b', 'c']) log.call('put', key, null);
     const before = log.query('all');
     log.all(['put', 'new', 1, true], ['put', 'b', 1, true], ['drop', 'a', true], ['drop', 'b', true]);
     expect(log.query('all')).toEqual(before);
     expect(log.call('drop', 'a')).toEqual([true, true, true, true]);
-    expect(options.onWarning ?? vi.fn()).not.toHaveBeenCalledWith(
-      expect.objectContaining({ code: 'not-deterministic' }),
-    );
   });
 
   it('survive two multi-block snapshot restores with unusual keys and values', async () => {

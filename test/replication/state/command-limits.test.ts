@@ -13,7 +13,7 @@ import {
 import { openTestState } from '../../../src/entries/state/testing.ts';
 import { replacedError } from '../../../src/replication/log/log-errors.ts';
 import { LostRuns } from '../../../src/replication/state/updates/lost-runs.ts';
-import { ids, StateCluster } from './cluster.ts';
+import { ids, StateCluster, loggingCalls } from './cluster.ts';
 
 describe("a command's result", () => {
   const mails = defineState(
@@ -146,12 +146,9 @@ describe('a key with a lone surrogate', () => {
     expect(await one.state.bounds()).toEqual([[1, 2], [0]]);
   });
 
-  it("keeps its legacy behaviour, with a warning, under `replicate: 'calls'`", async () => {
-    const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    await using one = await openTestState(names, { replicate: 'calls' });
+  it('is looked up as given by a logged call, which must replay as it first ran', async () => {
+    await using one = await openTestState(loggingCalls(names));
     expect(await one.state.isFound()).toBe(false);
-    expect(warned).toHaveBeenCalledWith(expect.stringContaining('half a character'), expect.anything());
-    warned.mockRestore();
   });
 });
 

@@ -1,8 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { defineState, map, orderedMap, queue, type CommandState } from 'quorate/state';
-import { openTestCluster, openTestState } from 'quorate/state/testing';
-import { resetWarnings } from '../../../src/base/core/report.ts';
-import { catchWarnings } from '../../support/warnings.ts';
+import { openTestState } from 'quorate/state/testing';
 
 const collections = {
   flat: map<number, Uint8Array>(),
@@ -46,45 +44,34 @@ async function filled(change: Change) {
 
 describe('in-place changes to stored bytes', () => {
   it.each<[string, Change, string]>([
-    ['after each of two reads', ({ flat }) => [add(flat.get(1)), add(flat.get(1))], '723 123 123'],
-    ['in a loop', ({ flat, line }) => [...flat.values(), ...line].map(add), '456 123 456'],
-    ['through a `DataView`', ({ flat }) => new DataView(flat.get(3)!.buffer).setUint8(1, 9), '129 123 123'],
-    ['after a set', ({ flat }) => [flat.set(4, Uint8Array.of(0, 4)), add(flat.get(4))], '1237 123 123'],
     ['before a set', ({ flat }) => [add(flat.get(1)), flat.set(1, Uint8Array.of(0, 9))], '923 123 123'],
+    ['before a set of the same array', ({ flat }) => [add(flat.get(1)), flat.set(1, flat.get(1)!)], '423 123 123'],
     ['before a delete', ({ flat }) => [add(flat.get(1)), flat.delete(1)], '23 123 123'],
-    ['at the head of a queue', ({ line }) => [add(line.shift()), add(line.peek())], '123 123 53'],
+    ['after a shift', ({ line }) => add(line.shift()), '123 123 23'],
     ['before requeueing', ({ line }) => [add(line.peek()), line.push(line.shift() as Uint8Array)], '123 123 234'],
     ['in a slice', ({ flat }) => add(flat.get(1)!.slice()), '123 123 123'],
-    [
-      'under a reused tuple key',
-      ({ nested }) => {
-        for (const key: [number] = [1]; key[0] < 3; key[0]++) add(nested.get(key)!.rows[1]);
-      },
-      '123 453 123',
-    ],
-  ])('behave as in a plain Map or array when made %s', async (_, change, digits) => {
-    catchWarnings();
+  ])('are allowed when made %s', async (_, change, digits) => {
     await using one = await filled(change);
     await one.state.change();
     expect(one.local.digits()).toBe(digits);
   });
 
-  it('are replicated to all members, with one warning', async () => {
-    resetWarnings();
-    const warnings = catchWarnings();
-    await using cluster = await openTestCluster(stateWith(changeEach));
-    await Promise.all([cluster.state.fill(), cluster.state.change(), cluster.state.change()]);
-    await cluster.catchUp();
-    for (const id of cluster.ids) expect(cluster.member(id).local.digits()).toBe('183 183 183');
-    expect(warnings).toMatchObject([{ message: expect.stringContaining('change changed stored bytes') }]);
-  });
-
-  it("preserve the entry's expiry", async () => {
-    catchWarnings();
-    await using one = await filled(changeEach);
-    await one.state.change();
-    await one.advance(21_000);
-    expect(one.local.digits()).toBe(' 153 153');
+  it.each<[string, Change]>([
+    ['in a map', ({ flat }) => add(flat.get(1))],
+    ['in a loop', ({ flat }) => [...flat.values()].map(add)],
+    ['through a `DataView`', ({ flat }) => new DataView(flat.get(3)!.buffer).setUint8(1, 9)],
+    ['after a set', ({ flat }) => [flat.set(4, Uint8Array.of(0, 4)), add(flat.get(4))]],
+    ['at the head of a queue', ({ line }) => [line.shift(), add(line.peek())]],
+    [
+      'under a reused tuple key',
+      ({ nested }) => {
+        for (const key: [number] = [1]; key[0] < 3; key[0]++) add(nested.get(key)!.rows[1]);
+      },
+    ],
+  ])('reject the command, which changes nothing, when made %s', async (_, change) => {
+    await using one = await filled(change);
+    await expect(one.state.change()).rejects.toMatchObject({ code: 'read-only', outcome: 'failed' });
+    expect(one.local.digits()).toBe('123 123 123');
   });
 
   it('are rolled back if the command throws', async () => {

@@ -7,7 +7,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import type { NodeParts, ReplicaNode } from '../../../src/replication/state/replica.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
-import { ids } from './cluster.ts';
+import { ids, loggingCalls } from './cluster.ts';
 import { SilentNetwork } from './silent-network.ts';
 
 const state = defineState({ n: counter() }, { add: ({ n }) => n.add() }, { get: ({ n }) => n.value });
@@ -113,7 +113,7 @@ describe.each(Object.keys(protocols))('on %s', (protocol) => {
   });
 
   it('a partitioned leader forwards its own commands to its successor, which applies each once', async () => {
-    const cluster = await Cluster.start({ protocol, more: { replicate: 'calls' } });
+    const cluster = await Cluster.start({ protocol, more: { state: loggingCalls(state) } });
     const old = cluster.replicas.get(cluster.leader!)!;
     await cluster.settled(old.state.add());
     cluster.network.silent.add(old.transport.id);

@@ -6,7 +6,6 @@ import { CollectionMachine } from '../../../src/replication/state/machine.ts';
 import type { Peers } from '../../../src/replication/state/peers.ts';
 import { announcement, type ProgramVersionInfo } from '../../../src/replication/state/programs.ts';
 import { StateClock } from '../../../src/replication/state/state-clock.ts';
-import { LogKind } from '../../../src/replication/state/updates/log-kind.ts';
 import { Versions } from '../../../src/replication/state/versions.ts';
 
 /**
@@ -15,15 +14,14 @@ import { Versions } from '../../../src/replication/state/versions.ts';
 function planFor(programs: readonly Partial<ProgramVersionInfo>[], voters = programs.length) {
   const definition = defineState({}, {});
   const machine = new CollectionMachine(definition, {});
-  machine.contents.chain = { epoch: 1, sequence: 0, version: 2, origin: null };
+  machine.contents.chain = { epoch: 1, sequence: 0, version: 2 };
   const all = Object.keys(programs);
   for (const [id, { version = 2, ...more }] of Object.entries(programs)) {
     const facts = { version, wanted: version, reverts: true, failure: null, origin: null, ...more };
     machine.programs.announce(announcement(id, [], facts));
   }
-  const peers = { id: 'observer', all, voters: all.slice(0, voters), anyLacksFeature: () => false } as unknown as Peers;
-  const kind = new LogKind(machine, peers, false);
-  const versions = new Versions({ id: peers.id, definition, machine, kind, peers, revertTo: undefined });
+  const peers = { id: 'observer', all, voters: all.slice(0, voters) } as unknown as Peers;
+  const versions = new Versions({ id: peers.id, definition, machine, peers, revertTo: undefined });
   return {
     serving: versions.serving.join(''),
     migrations: all.map((id) => versions.migrationTarget(id) ?? '-').join(''),

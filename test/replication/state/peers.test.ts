@@ -16,16 +16,3 @@ it('a member is reachable unless the transport says otherwise', () => {
     'd',
   ]);
 });
-
-it.each([
-  [{}, true],
-  [{ id: 'client' }, false],
-  [{ connected: false }, false],
-  [{ features: undefined }, false],
-])("a feature counts as missing only if a connected member's feature list omits it: %j", (fields, lacks) => {
-  const peers = peersOf(
-    { id: 'b', connected: true, features: ['new'] },
-    { id: 'd', connected: true, features: ['old'], ...fields },
-  );
-  expect(peers.anyLacksFeature('new')).toBe(lacks);
-});

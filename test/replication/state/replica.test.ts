@@ -4,7 +4,7 @@ import { NotLeaderError } from '../../../src/entries/host.ts';
 import { defineState, map, openClient } from '../../../src/entries/state.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { catchWarnings } from '../../support/warnings.ts';
-import { CALLS, ids, StateCluster } from './cluster.ts';
+import { ids, loggingCalls, StateCluster } from './cluster.ts';
 import { store } from './replica-setup.ts';
 
 describe('the members of a state', () => {
@@ -88,71 +88,6 @@ describe('members that also serve a second network', () => {
   });
 });
 
-describe("divergence checks with `onWarning` and `replicate: 'calls'`", () => {
-  it('detect a command that depends on process-local data, without failing any member', async () => {
-    const orders = new Map(ids.map((id, i) => [id, i === 0 ? ['x', 'y'] : ['y', 'x']]));
-    const cluster = new StateCluster();
-    const warnings: string[] = [];
-    for (const id of ids) {
-      const first = ({ values }: { values: { set(key: string, value: string): void } }): void =>
-        values.set('first', orders.get(id)![0]!);
-      const state = defineState({ values: map<string, string>() }, { first });
-      await cluster.open(id, state, {
-        ...CALLS,
-        onWarning: ({ code, message }: QuorateError) => warnings.push(`${code} ${message}`),
-      });
-    }
-    await cluster.until(() => cluster.leader !== undefined);
-    await cluster.settled((cluster.leader!.state as unknown as { first(): Promise<void> }).first());
-    await cluster.clock.run(5000);
-    expect(warnings).not.toEqual([]);
-    for (const warning of warnings)
-      expect(warning).toMatch(/^not-deterministic first had a different effect on member [abc]/);
-    expect([...cluster.replicas.values()].map(({ node }) => node.status().failed)).toEqual([null, null, null]);
-    const problems = [...cluster.replicas.values()].flatMap((replica) => replica.status().problems);
-    expect(problems.map(({ reason }) => reason)).toEqual(warnings.map(() => 'state-differs'));
-  });
-
-  /**
-   * Runs `fill`, which adds each member's `keys`, and two deterministic commands. Returns the peers and commands that
-   * each member reports.
-   */
-  async function differencesAfter(keys: Readonly<Record<string, readonly string[]>>): Promise<string[][]> {
-    const stateOf = (id: string) =>
-      defineState(
-        { values: map<string, number>() },
-        {
-          fill: ({ values }) => keys[id]!.forEach((key) => values.set(key, 1)),
-          put: ({ values }, key: string) => values.set(key, 1),
-        },
-      );
-    const cluster = new StateCluster<ReturnType<typeof stateOf>>();
-    const warnings: string[] = [];
-    const onWarning = ({ message }: QuorateError): number => warnings.push(message);
-    for (const id of ids) await cluster.open(id, stateOf(id), { ...CALLS, onWarning });
-    const { state } = cluster.client(stateOf('a'));
-    await cluster.settled(Promise.all([state.fill(), state.put('soon')]));
-    await cluster.clock.run(5000);
-    await cluster.settled(state.put('later'));
-    await cluster.clock.run(5000);
-    const problems = ids.map((id) => cluster.replicas.get(id)!.status().problems);
-    expect(warnings).toHaveLength(problems.flat().length);
-    return problems.map((all) => all.map(({ member, message }) => `${member}: ${message.split(' ')[0]}`));
-  }
-
-  it('blame the first divergent command, not the deterministic commands after it', async () => {
-    const found = await differencesAfter({ a: ['x'], b: [], c: ['x'] });
-    expect(found).toEqual([['b: fill'], ['a: fill', 'c: fill'], ['b: fill']]);
-  });
-
-  it('report every member that diverged', async () => {
-    expect(await differencesAfter({ a: ['x'], b: ['y'], c: ['z'] })).toEqual([
-      ['b: fill', 'c: fill'],
-      ['a: fill', 'c: fill'],
-      ['a: fill', 'b: fill'],
-    ]);
-  });
-});
 
 describe('a client of a state', () => {
   it.each(ids)('has no `knownLeader` until a command succeeds (first member contacted: %s)', async (first) => {
@@ -226,7 +161,7 @@ describe('a client of a state', () => {
   });
 });
 
-describe("a rolling upgrade under `replicate: 'calls'`", () => {
+describe("a rolling upgrade of a log of calls", () => {
   const newer = defineState(
     store.collections,
     { ...store.commands, sum: ({ adds, values }) => adds.value + values.size },
@@ -234,14 +169,14 @@ describe("a rolling upgrade under `replicate: 'calls'`", () => {
   );
 
   it('makes a new command available once all members have it', async () => {
-    const cluster = await StateCluster.start(store as unknown as typeof newer, CALLS);
+    const cluster = await StateCluster.start(loggingCalls(store as unknown as typeof newer));
     const client = cluster.client(newer);
     await cluster.settled(client.state.add());
     for (const id of ids) {
       await cluster.crash(id);
       const refused = client.state.sum().catch((error: unknown) => error);
       expect(await cluster.settled(refused)).toMatchObject({ outcome: 'failed' });
-      await cluster.open(id, newer, CALLS);
+      await cluster.open(id, loggingCalls(newer));
       await cluster.clock.run(3000);
     }
     expect(await cluster.settled(client.state.sum())).toBe(1);
@@ -249,7 +184,7 @@ describe("a rolling upgrade under `replicate: 'calls'`", () => {
 
   it('does not wait for a removed member to gain a new command', async () => {
     catchWarnings();
-    const cluster = await StateCluster.start(store as unknown as typeof newer, CALLS);
+    const cluster = await StateCluster.start(loggingCalls(store as unknown as typeof newer));
     await cluster.clock.run(3000);
     const gone = ids.find((id) => id !== cluster.leader!.node.status().id)!;
     await cluster.settled(cluster.leader!.node.changeMembers({ type: 'remove', member: gone }));
@@ -258,7 +193,7 @@ describe("a rolling upgrade under `replicate: 'calls'`", () => {
     expect(replica.node.status().members).toHaveLength(2);
     for (const id of ids.filter((one) => one !== gone)) {
       await cluster.crash(id);
-      await cluster.open(id, newer, CALLS);
+      await cluster.open(id, loggingCalls(newer));
       await cluster.clock.run(3000);
     }
     expect(await cluster.settled(cluster.leader!.state.sum())).toBe(0);

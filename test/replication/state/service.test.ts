@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { EFFECTS, StateService, TIME_OF_DAY } from '../../../src/replication/state/service.ts';
+import { StateService, TIME_OF_DAY } from '../../../src/replication/state/service.ts';
 
 const bytes = Uint8Array.of(1);
 const { signal } = new AbortController();
@@ -26,7 +26,7 @@ function outdatedMember() {
     peers,
     cluster,
     onRequest,
-    machine: { time: { localTime: () => 7 }, effects: { all: ['effect'] } },
+    machine: { time: { localTime: () => 7 } },
     versions: { refusalOfQuery: refusal, refusalOfCall: refusal, serving: [...'abc'] },
     dispatcher: { answer: () => 'dispatched' },
   } as never);
@@ -36,10 +36,8 @@ function outdatedMember() {
 
 it('a member answers metadata requests, but hides member addresses on a client-only transport', () => {
   const { answer } = outdatedMember();
-  expect([TIME_OF_DAY, EFFECTS, 'effects', 'members'].map((body) => answer(body))).toEqual([
+  expect([TIME_OF_DAY, 'members'].map((body) => answer(body))).toEqual([
     7,
-    ['effect'],
-    [],
     { a: 'a:1' },
   ]);
   expect(answer('members', 'b', false)).toEqual({ a: null });

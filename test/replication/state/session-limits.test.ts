@@ -1,7 +1,13 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { openRequests } from '../../../src/entries/host.ts';
+import { plainCommand, sessionLimits, sessionRules } from '../../../src/entries/host/sessions.ts';
 import { counter, defineState, openClient, openReplica, type ReplicaOptions } from '../../../src/entries/state.ts';
 import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { encodeBatch } from '../../../src/replication/state/batch.ts';
+import { encodeCall } from '../../../src/replication/state/command.ts';
+import { announcement } from '../../../src/replication/state/programs.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
 const state = defineState({ votes: counter() }, { vote: ({ votes }) => votes.add(1) });
@@ -32,33 +38,44 @@ async function start(limitsById: Record<string, Limits>) {
   };
   const replicas = await Promise.all(ids.map(open));
   await clock.run(5000);
+  const client = (id: string) => openClient({ transport: network.transport(id), members: ids, state, clock });
   /** Votes from a new client that never closes its session. */
-  const visit = (id: string) =>
-    time.settled(openClient({ transport: network.transport(id), members: ids, state, clock }).state.vote());
-  return { time, replicas, warned, visit, open };
+  const visit = (id: string) => time.settled(client(id).state.vote());
+  return { time, replicas, warned, client, visit };
 }
 
-it('a state refuses clients beyond `maxSessions`, until idle sessions reach `sessionTimeoutMs`', async () => {
-  const { time, visit } = await start({ a: { maxSessions: 3, sessionTimeoutMs: 20_000 } });
-  expect([await visit('x'), await visit('y')]).toEqual([1, 2]);
-  await time.clock.run(15_000);
-  await expect(visit('early')).rejects.toMatchObject({ code: 'too-many-sessions', outcome: 'failed' });
-  await time.clock.run(10_000);
-  expect(await visit('late')).toBe(3);
+it('a new client takes the place of the longest idle session, whose client then opens another', async () => {
+  const { time, replicas, client, visit } = await start({ a: { maxSessions: 3 } });
+  const first = client('first');
+  await time.settled(first.state.vote());
+  for (let page = 0; page < 5; page++) await visit(`page-${page}`);
+  expect(await time.settled(Promise.all([first.state.vote(), replicas[0]!.state.vote()]))).toContain(8);
+  expect(replicas[0]!.status().sessions.sessions).toBe(3);
 });
 
-it('a member gets a session although visitors have filled the table', async () => {
-  const limits = { maxSessions: 5 };
-  const { time, replicas, visit, open } = await start({ a: limits, b: limits, c: limits });
-  for (const replica of replicas) await time.settled(replica.close().then(() => replica.transport.close()));
-  const [a, b] = await Promise.all([open('a'), open('b')]);
-  await time.clock.run(5000);
-  for (let page = 0; a.status().sessions.sessions < 5; page++) await visit(`page-${page}`);
-  await expect(visit('late')).rejects.toMatchObject({ code: 'too-many-sessions' });
-  const c = await open('c');
-  const votes = await time.settled(c.state.vote());
-  expect(await time.settled(Promise.all([a.state.vote(), b.state.vote()]))).toContain(votes + 2);
-  expect(a.status().sessions.sessions).toBe(5);
+it('a burst of more clients than `maxSessions` has each command applied once', async () => {
+  const limits = { maxSessions: 20 };
+  const { time, client } = await start({ a: limits, b: limits, c: limits });
+  const pages = Array.from({ length: 100 }, (_, page) => page + 1);
+  const votes = await time.settled(Promise.all(pages.map((page) => client(`page-${page}`).state.vote())));
+  expect(votes.toSorted((a, b) => a - b)).toEqual(pages);
+});
+
+it.each([
+  ['session limits', sessionLimits({ maxResultBytes: 1 })],
+  ['session rules', sessionRules()],
+  ['an announcement', plainCommand(encodeCall(announcement('a', [])))],
+  ['a batch with session limits', encodeBatch([sessionLimits({}), sessionLimits({})])],
+  [
+    'an announcement in a session',
+    encodeSessionCommand({ type: 'command', stampMs: 0, session: 1, sequence: 1, lowest: 1, payload: encodeCall(announcement('a', [])) }),
+  ],
+])('a client on an extra transport cannot send %s', async (_, command) => {
+  const { time, replicas } = await start({ a: {} });
+  const web = new MemoryNetwork({ clock: time.clock });
+  replicas[0]!.serve(web.transport('a'));
+  const page = openRequests(web.transport('page').channel('raft/calls'), { clock: time.clock });
+  expect(await time.rejection(page.request('a', command))).toMatchObject({ code: 'permission-denied' });
 });
 
 it.each([

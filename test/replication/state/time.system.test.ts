@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { openTestCluster } from '../../../src/entries/state/testing.ts';
-import { ids } from './cluster.ts';
+import { ids, loggingCalls } from './cluster.ts';
 import { timeErrorOf, restartAll, state, YEAR_MS } from './time-setup.ts';
 
 describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms', (ms) => {
@@ -33,9 +33,8 @@ it('an entry set while all clocks were a year ahead still expires after its TTL'
   expect(await cluster.state.isHeld()).toBe(false);
 });
 
-it.each(ids)("under `replicate: 'calls'`, `context.time` ignores a wrong clock on %s after a restart", async (id) => {
-  await using cluster = await openTestCluster(state, {
-    replicate: 'calls',
+it.each(ids)("in a log of calls, `context.time` ignores a wrong clock on %s after a restart", async (id) => {
+  await using cluster = await openTestCluster(loggingCalls(state), {
     electionTimeoutMs: 300,
     heartbeatIntervalMs: 100,
   });

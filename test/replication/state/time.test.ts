@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.ts';
 import { budget } from '../../support/budget.ts';
-import { FEW_HEARTBEATS, ids } from './cluster.ts';
+import { FEW_HEARTBEATS, ids, loggingCalls } from './cluster.ts';
 import { YEAR_MS, state, timeErrorOf } from './time-setup.ts';
 import { restartAll } from './time-setup.ts';
 
@@ -23,9 +23,9 @@ it.each([1, 3])('context.time follows when the clocks of all %i members are set 
 
 describe.each((['updates', 'calls'] as const).slice(0, budget(1, 2)))(
   'after all clocks ran ahead and were corrected, replicating %s',
-  (replicate) => {
+  (format) => {
     async function afterClockCorrection(ms: number): Promise<TestCluster<typeof state>> {
-      const cluster = await openTestCluster(state, { ...FEW_HEARTBEATS, replicate });
+      const cluster = await openTestCluster(format === 'calls' ? loggingCalls(state) : state, FEW_HEARTBEATS);
       for (const id of ids) cluster.setClockOffset(id, ms);
       await cluster.advance(15_000);
       await cluster.state.time();

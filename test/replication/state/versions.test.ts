@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { defineState, map, type AnyState, type VersionOptions } from '../../../src/entries/state.ts';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
-import { Peers } from '../../../src/replication/state/peers.ts';
 import { UpdateSender } from '../../../src/replication/state/updates/outbox.ts';
 import { Versions } from '../../../src/replication/state/versions.ts';
 import { budget, seedsFor } from '../../support/budget.ts';
@@ -121,15 +120,6 @@ describe('a failing migration', () => {
     expect(dataVersions(cluster)).toBe('2,2,2');
   });
 
-  it('is attempted by only one member if a peer runs quorate 0.2', async () => {
-    using lack = vi.spyOn(Peers.prototype, 'anyLacksFeature');
-    lack.mockImplementation((feature) => feature === 'migration-turns');
-    const migrate = vi.fn(broken.migrate);
-    await using cluster = await booked({ onError() {} });
-    for (const id of ['a', 'b']) await deploy(cluster, id, stateV2With({ migrate })).catch(() => {});
-    await expectService(cluster);
-    expect(migrate).toHaveBeenCalledOnce();
-  });
 
   it('rejects `ready()` and calls if no member can serve, until a fixed release is deployed', async () => {
     const cluster = new StateCluster<AnyState>();

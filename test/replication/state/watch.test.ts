@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
-import { ids, StateCluster } from './cluster.ts';
+import { ids, StateCluster, loggingCalls } from './cluster.ts';
 import { querySpy, state, collectResults } from './watch-setup.ts';
 import { sleepInBackground } from '../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
@@ -38,8 +38,8 @@ describe('a watch', () => {
     },
   );
 
-  it("yields changes under `replicate: 'calls'`", async () => {
-    await using one = await openTestState(state, { replicate: 'calls' });
+  it("yields changes in a log of calls", async () => {
+    await using one = await openTestState(loggingCalls(state));
     const seen = await collectResults(one, one.watch('get', ['k']));
     await one.state.put('k', 1).then(() => one.advance(10));
     expect(seen).toEqual([undefined, 1]);

@@ -66,7 +66,5 @@ process.on('message', (command: SoakCommand) => void (command === 'rest' ? stopW
 for (; ; await sleep(systemClock, 100)) {
   const status = workload.status?.();
   if (status?.failed) throw status.failed;
-  const difference = status?.problems?.find(({ reason }) => reason === 'state-differs');
-  if (difference !== undefined) throw new Error(difference.message);
   sendStatus({ answers: diary.answers, leads: status?.leader === id });
 }

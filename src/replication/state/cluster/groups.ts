@@ -16,9 +16,7 @@ export interface PartGroup {
   readonly group: string;
 }
 
-/**
- * Any request on this channel is answered with a list of {@link PartGroup}. Compatibility: version 0.2 does not answer.
- */
+/** Any request on this channel is answered with a list of {@link PartGroup}. */
 export const GROUPS_CHANNEL = '$groups';
 
 interface Listing {

@@ -11,8 +11,6 @@ export interface Collection {
    * every command itself.
    */
   redo?(key: unknown, value: unknown): void;
-  /** The current value of a changed key; `undefined` if there is none. */
-  current(key: unknown): unknown;
   /** A snapshot of the contents, as records of a few values each. */
   records(): Iterable<readonly unknown[]>;
   /** Adds a record of {@link Collection.records} to a new collection. */

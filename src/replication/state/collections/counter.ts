@@ -51,10 +51,6 @@ class CounterCollection implements Collection, ReplicatedCounter {
     this.#value = before;
   }
 
-  current(): number {
-    return this.#value;
-  }
-
   /** Sets the value. `changes.note` records the change for rollback and replication. */
   redo(_: unknown, sum: number): void {
     this.#changes.note(this, null, this.#value, undefined, sum);

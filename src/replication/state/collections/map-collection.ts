@@ -88,14 +88,10 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
 
   /**
    * Chooses between a key or range as given and its normalized form, in which lone surrogates are replaced.
-   * Compatibility: when every member runs each command (`sharesBytes` is then set), it warns and uses the original:
-   * older versions do not normalize, and all members must get the same result.
+   * Stored format: a logged call (`sharesBytes` is then set) uses the original, as it did when it first ran.
    */
   #chooseNormalized<T>(original: T, stored: T): T {
-    if (!this.changes.sharesBytes || Object.is(original, stored)) return stored;
-    const problem = 'a command looks up a key with half a character, which matches no entry while the log holds calls';
-    this.changes.warnOnce(problem, 'invalid-key', () => `${problem}; pass key.toWellFormed()`);
-    return original;
+    return this.changes.sharesBytes ? original : stored;
   }
 
   #lookUp(key: K): V | undefined {
@@ -105,17 +101,15 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   /**
-   * Throws if a range bound cannot be ordered. Compatibility: in a log of calls (`sharesBytes` is then set), it only
-   * warns: members on older versions run the same command without throwing, so throwing here would make the members
-   * diverge.
+   * Throws if a range bound cannot be ordered. Stored format: a logged call (`sharesBytes` is then set) continues, as it
+   * did when it first ran.
    *
    * @throws QuorateError with code `invalid-key`
    */
   #checkBound(name: string, bound: unknown): void {
-    if (!isUnordered(bound)) return;
+    if (!isUnordered(bound) || this.changes.sharesBytes) return;
     const message = `${name} of the range is ${describeValue(bound)}; it must be a string, a number, or an array of these`;
-    if (!this.changes.sharesBytes) throw new QuorateError('invalid-key', message);
-    this.changes.warnOnce('range', 'invalid-key', () => message);
+    throw new QuorateError('invalid-key', message);
   }
 
   #unexpiredEntries(requested: Range<K> | undefined): Iterable<[K, V]> {
@@ -125,10 +119,6 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     return this.#expiredEntries?.omitFrom((skips) => this.read(range, skips), this.count) ?? this.read(range);
   }
 
-  current(key: K): V | undefined {
-    return this.find(key);
-  }
-
   redo(key: K, value: V | undefined): void {
     if (value === undefined) this.remove(key);
     else this.put(key, value);
@@ -136,10 +126,6 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
 
   storedAt(key: K): V | undefined {
     return this.find(key);
-  }
-
-  replace(values: ReadonlyMap<K, V>): void {
-    for (const [key, value] of values) this.put(checkStateKey(key), value);
   }
 
   entries(range?: Range<K>): Iterable<[K, V]> {

@@ -87,24 +87,9 @@ class QueueCollection<V> implements Collection, ValueOwner<number, V>, Replicate
     return this.#values.get(number);
   }
 
-  /**
-   * Replaces values by sequence number. Only pushes and shifts can be replicated, so this rotates the whole queue once.
-   */
-  replace(values: ReadonlyMap<number, V>): void {
-    for (const [number, value] of entriesOf(this.#values.snapshot())) {
-      this.#append(values.get(number) ?? value);
-      this.#removeFirst();
-    }
-  }
-
   undo(number: number, before: V | undefined): void {
     if (before === undefined) this.#values.delete(number);
     else this.#values.set(number, before);
-  }
-
-  /** The queue's length and last value. */
-  current(): unknown {
-    return [this.size, this.#values.get(this.#values.lastKey ?? 0) ?? null];
   }
 
   redo(_: unknown, value: V | undefined): void {

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import type { StateCall } from '../command.ts';
-import type { Plain } from '../plain.ts';
+import type { PlainInput } from '../plain.ts';
 import type { CollectionKind } from './collection.ts';
 import { checkDuration, checkTimestamp } from './expiry.ts';
 import { InsertionOrderedMap } from './map.ts';
@@ -34,7 +34,7 @@ export interface ReplicatedSchedule extends ScheduleReader {
    * @returns the id of the call
    * @throws InvalidOptionError for an unknown command, or invalid arguments or options
    */
-  add<const Args extends readonly unknown[]>(command: string, args: Plain<Args>, options: ScheduleOptions): string;
+  add<const Args extends readonly unknown[]>(command: string, args: PlainInput<Args>, options: ScheduleOptions): string;
   /** Cancels a call. Returns whether it was still waiting. */
   delete(id: string): boolean;
 }

@@ -1,9 +1,9 @@
 import { parseAddress, type HostPort } from '../../../base/core/address.ts';
-import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { Journal } from '../../../base/core/journal.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
 import { checkOptions, checkOptionKeys, checkRecord, pickOptions } from '../../../base/core/options.ts';
-import { reporter, warn, type LogOptions, type Report } from '../../../base/core/report.ts';
+import { reporter, type Report } from '../../../base/core/report.ts';
 import { checkClock, systemRandomId } from '../../../base/core/system.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
 import { setRedirect } from '../../../io/driver/member-addresses.ts';
@@ -36,7 +36,7 @@ import { DEFAULT_CLUSTER, connect, CONNECT_KEYS, hostsOf, TRANSPORT_KEYS, type C
 import { wasStartedWithoutJoin } from './forgotten-join.ts';
 import { addDiskGauge } from './disk-gauge.ts';
 import { watchHeap } from './heap.ts';
-import { isolateFromOriginal, storeNewAddress, preferConfigured } from './moved.ts';
+import { preferConfigured, refuseCopy, storeNewAddress } from './moved.ts';
 import { claimDirectory } from './claim-directory.ts';
 import {
   checkClusterName,
@@ -65,16 +65,7 @@ export function pickMemberOptions(options: object): Omit<MemberOptions, 'state'>
 
 /** Options of {@link openMember}: those of a replica, and where it keeps its journal and listens. */
 export interface MemberOptions<State extends AnyState = AnyState>
-  extends
-    Omit<ReplicaOptions<State>, 'transport' | 'journal' | 'members' | 'incarnation' | 'onWarning'>,
-    ConnectionOptions {
-  /**
-   * Called for bugs in commands and queries: see `ReplicaOptions.onWarning`.
-   *
-   * @defaultValue a function that writes the warning to `log`, or emits a process warning if `log` is not set; none if
-   * `NODE_ENV` is `production`
-   */
-  readonly onWarning?: (warning: QuorateError) => void;
+  extends Omit<ReplicaOptions<State>, 'transport' | 'journal' | 'members' | 'incarnation'>, ConnectionOptions {
   /** The id of this member. It must stay the same for as long as the member uses its directory. */
   readonly id: NodeId;
   /**
@@ -119,7 +110,8 @@ export interface MemberOptions<State extends AnyState = AnyState>
    * Set this when the addresses in `members` have changed. They override the addresses in the log, and the cluster
    * stores the new address of this member.
    *
-   * @defaultValue `false`: the addresses in the log are used, unless `members` places the whole cluster elsewhere
+   * @defaultValue `false`: the addresses in the log are used. If none of them is in `members`, the directory may be a
+   * copy, and opening fails with `journal-mismatch`
    */
   readonly moved?: boolean;
   /**
@@ -164,7 +156,8 @@ export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica
  * not loopback and neither `secret` nor `tls` is given
  * @throws QuorateError if `rejoin` is set: code `timeout` when no leader answers, `member-running` while a member with
  * this id is running
- * @throws JournalError with code `journal-mismatch` if the directory belongs to another part or group
+ * @throws JournalError with code `journal-mismatch` if the directory belongs to another part or group, or to a cluster
+ * at other addresses
  * @throws whatever `openTcpTransport`, `openFileJournal` and `RaftNode.open` throw
  */
 export function openMember<State extends AnyState>(
@@ -210,7 +203,6 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
   const closeAll = async (): Promise<void> => {
     for (const part of resources.splice(0).reverse()) await part.close();
   };
-  const onWarning = options.onWarning ?? defaultWarningHandler(options);
   try {
     const rejoining = rejoin ? await connectForRejoin(options) : null;
     if (rejoining !== null) resources.push(rejoining.cluster);
@@ -233,12 +225,9 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
     resources.push(reloadingTls(transport, options));
     const pendingAddresses = new Map(Object.entries(members));
     if (podSet === null)
-      setRedirect(
-        transport,
-        options.moved === true ? preferConfigured(pendingAddresses) : isolateFromOriginal(options, transport),
-      );
+      setRedirect(transport, options.moved === true ? preferConfigured(pendingAddresses) : refuseCopy(options));
     const open = createNodeOpener({ ...options, cluster }, { set: podSet, openNode, resources });
-    const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
+    const settings = { ...options, transport, journal };
     const replica = await openLogReplica(settings, open, { closeResources: closeAll, serveBackup: backups.serve });
     resources.push(watchHeap(capacityOf(replica)));
     addDiskGauge(replica, directory);
@@ -334,13 +323,4 @@ function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions
   const listen = checkListen(options.listen ?? parseAddress(`members.${id}`, members[id]), '{ host, port }');
   requireProtection(options, [...hostsOf(members), listen.host]);
   return { members, cluster, listen };
-}
-
-/**
- * Compatibility: the default `onWarning` handler enables the development checks unless `NODE_ENV` is `production`. Do
- * not make any other behaviour depend on `NODE_ENV`.
- */
-function defaultWarningHandler(options: LogOptions): MemberOptions['onWarning'] {
-  if (process.env['NODE_ENV'] === 'production') return undefined;
-  return ({ message, code }) => warn(options, code, message);
 }

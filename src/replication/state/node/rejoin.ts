@@ -36,7 +36,7 @@ const DOWN_DETECTION_MS = 10_000;
 const POLL_MS = 250;
 
 /** Problems that do not mean that a member is down. */
-const NON_FATAL_PROBLEMS: readonly MemberProblemReason[] = ['clock-differs', 'state-differs', 'version-differs'];
+const NON_FATAL_PROBLEMS: readonly MemberProblemReason[] = ['clock-differs', 'version-differs'];
 
 /**
  * Verifies the cluster name with the other members, before it is written to an empty directory.

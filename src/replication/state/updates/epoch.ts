@@ -7,6 +7,7 @@ import { crc32 } from '../../../base/core/crc32.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import type { CommittedCommand } from '../../log/state-machine.ts';
 import { parseSessionCommand } from '../../sessions/session-command.ts';
+import type { WrappedMachine } from '../../sessions/with-sessions.ts';
 import type { DueCall } from '../scheduler.ts';
 import { isRefused, toRefusal, type CommandAnswer, type CallResult, type Refusal } from '../call-result.ts';
 import type { ExpirySlot } from '../collections/timetable.ts';
@@ -15,6 +16,7 @@ import type { StateContents } from '../contents.ts';
 import type { CollectionMachine } from '../machine.ts';
 import { ANNOUNCEMENT } from '../programs.ts';
 import { SLOW_MS, type LostRuns, type SlowRun } from './lost-runs.ts';
+import { NOT_APPLIED } from './update-log.ts';
 import { UpdateWriter, type Update } from './update.ts';
 
 /**
@@ -49,7 +51,7 @@ export class Epoch {
   version: number;
   #lastCommandNumber: number;
   #time: number;
-  readonly #applyThroughSessions: (commands: readonly CommittedCommand[]) => readonly CommandAnswer[];
+  readonly #sessions: WrappedMachine<CallResult>;
   readonly #writer = new UpdateWriter();
   /** Scheduled commands that this program lacks, and that were reported. */
   readonly #reportedUnknownCommands = new Set<string>();
@@ -79,7 +81,7 @@ export class Epoch {
     this.version = contents.chain!.version;
     this.#lastCommandNumber = contents.number;
     this.#time = contents.time;
-    this.#applyThroughSessions = machine.forkSessions((command) => this.#run(command));
+    this.#sessions = machine.forkSessions((command) => this.#run(command));
   }
 
   /** Begins the next update. Its time is never earlier than that of the previous update. */
@@ -239,10 +241,14 @@ export class Epoch {
     }
   }
 
-  /** Runs session commands. Must be the last step of an update. */
-  runCommands(commands: Uint8Array[]): void {
-    this.#commands = commands;
-    this.#answers = this.#applyThroughSessions(commands.map((data) => ({ index: ++this.#lastCommandNumber, data })));
+  /** Runs session commands, except those that are ahead of their predecessors. Must be the last step of an update. */
+  runCommands(commands: readonly Uint8Array[]): void {
+    const isAdmitted = commands.map((data) => this.#sessions.admit(parseSessionCommand(data)));
+    this.#commands = commands.filter((_, at) => isAdmitted[at]);
+    const numbered = this.#commands.map((data) => ({ index: ++this.#lastCommandNumber, data }));
+    const answers = this.#sessions.apply(numbered) as readonly CommandAnswer[]; // state functions are synchronous
+    let next = 0;
+    this.#answers = isAdmitted.map((wasRun) => (wasRun ? answers[next++]! : NOT_APPLIED));
   }
 
   /** Runs a command that the sessions have found to be new, and adds its changes and result to the update. */
@@ -262,12 +268,8 @@ export class Epoch {
     return (this.#results[position] = this.#addToUpdate(position, result));
   }
 
-  /**
-   * Ends the update, and returns it ready to propose.
-   *
-   * @param isLast - whether the log then switches back to the format in which every member runs each command
-   */
-  take(isLast = false): PreparedUpdate {
+  /** Ends the update, and returns it ready to propose. */
+  take(): PreparedUpdate {
     const { store } = this.contents;
     const [commands, results, answers, failures] = [this.#commands, this.#results, this.#answers, this.#failures];
     const { version } = this;
@@ -275,7 +277,7 @@ export class Epoch {
       number: this.#lastCommandNumber,
       time: this.#time,
       version,
-      isLast,
+      isLast: false,
       commands,
       results,
       changes: store.changes.take(),

@@ -17,10 +17,7 @@ import { decodePart, decodeUpdate, isEpochStart, type UpdatePart, type Update } 
 
 const APPLIED: CommandAnswer = { type: 'done' };
 
-/**
- * The answer to an entry that had no effect. It uses the code `overloaded`, because clients of all versions resend
- * their command on that code.
- */
+/** The answer to an entry or a command that had no effect. Clients resend their command on the code `overloaded`. */
 export const NOT_APPLIED: CommandAnswer = { type: 'refused', code: 'overloaded' };
 
 /** The queue that buffers the parts of an incomplete update, so that snapshots include them. */
@@ -105,8 +102,8 @@ export class UpdateLog {
     else if (version !== contents.chain!.version) contents.outages.add(time);
     contents.chain!.version = version;
     if (!isLast) return;
-    // The log now switches back to calls. Enable batches, or commands would be numbered by their log index, which may
-    // be below the numbers already used.
+    // Stored format: the log switches back to calls. Enable batches, or commands would be numbered by their log index,
+    // which may be below the numbers already used.
     contents.programs.beginBatches();
     contents.chain = null;
   }

@@ -1,6 +1,6 @@
 /**
  * The format of updates. In a log of updates, only the primary runs commands, and it replicates their changes and
- * results. In the older log of calls, every member runs each command. An epoch is one member's period as the primary.
+ * results. In a log of calls, every member runs each command. An epoch is one member's period as the primary.
  */
 import { ByteReader, ByteWriter } from '../../../base/codec/bytes.ts';
 import { messagePackCodec } from '../../../base/codec/messagepack.ts';
@@ -22,11 +22,6 @@ export interface UpdateChain {
   sequence: number;
   /** The version of the data; 0 while no program has used it. */
   version: number;
-  /**
-   * The index at which the log switched from calls, and a checksum of this member's data at that index; `null` if
-   * unknown.
-   */
-  origin: string | null;
 }
 
 /** The changes and results of a batch of commands. */
@@ -36,7 +31,7 @@ export interface Update {
   readonly time: number;
   /** The data version after this update. */
   readonly version: number;
-  /** Whether the log switches back to calls after this update. */
+  /** Stored format: whether the log switches back to calls after this update. No primary sets it. */
   readonly isLast: boolean;
   /** The session commands. The payload is stripped from commands that ran. */
   readonly commands: readonly Uint8Array[];

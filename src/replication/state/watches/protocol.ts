@@ -24,7 +24,7 @@ export interface WatchAnswer {
 /** A probe: asks a member to prove by a linearizable read that it is in contact with the cluster. */
 export const READ = '$read';
 
-/** The answer to {@link READ}; `null` when a member asks itself. Compatibility: also `null` from quorate 0.2. */
+/** The answer to {@link READ}; `null` when a member asks itself. */
 export type ReadAnswer = null | {
   /** How many watch requests from this client the member holds, by their probe count (`round`). */
   readonly rounds: Readonly<Record<number, number>>;

@@ -5,7 +5,7 @@ import type { LinkOptions } from '../../engine-client/link.ts';
 import type { AppSettings } from '../app.ts';
 import type { MemberSettings } from '../embedded/member.ts';
 
-type MemberOnlyKeys = 'state' | 'members' | 'group' | 'onRequest' | 'replicate' | 'maxApplyDelayMs';
+type MemberOnlyKeys = 'state' | 'members' | 'group' | 'onRequest';
 
 /**
  * Options of {@link openApp}. Those of `openMember` apply to `quorate://`. Other engines ignore them, so that one

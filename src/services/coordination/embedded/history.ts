@@ -113,11 +113,6 @@ class RecentChanges implements History, Collection {
     else this.#revisions.set(revision, before);
   }
 
-  current(revision: number): unknown {
-    const changes = this.get(revision);
-    return changes && serialize(changes);
-  }
-
   /** Returns the records in revision order, even after rollbacks. */
   records(): Iterable<readonly unknown[]> {
     return recordsOf(this.#revisions.values());

@@ -40,14 +40,7 @@ type StoreReplica<Node extends ReplicaNode = Replica['node']> = Replica<typeof s
  */
 export type WithoutState<Options> = Omit<
   Options,
-  | 'state'
-  | 'onRequest'
-  | 'onWarning'
-  | 'replicate'
-  | 'revertTo'
-  | 'maxApplyDelayMs'
-  | 'maxSessions'
-  | 'sessionTimeoutMs'
+  'state' | 'onRequest' | 'onWarning' | 'revertTo' | 'maxSessions' | 'sessionTimeoutMs'
 >;
 
 /** Options of {@link openStoreReplica}: the options of `openReplica`, except `state`. */

@@ -100,9 +100,6 @@ export type Format2Change =
   /** Like `open`, but dead-letter streams count toward a separate limit. */
   | ({ readonly $stream: 'openMore' } & StreamDefinition);
 
-/** The feature flag by which a member announces that it can decode version 2 of the log encoding. */
-export const FORMAT_2_FEATURE = 'streams-2';
-
 export type Command = (Change | TrimChange | Format2Change) & CommandStamp;
 
 /** The result of an append. */

@@ -5,8 +5,7 @@ import { inMicrotask } from '../../../base/core/microtask.ts';
 import { unlessAborted, WakeablePause } from '../../../base/waiting/index.ts';
 import { NotLeaderError } from '../../../replication/log/log-errors.ts';
 import type { ReplicatedLog } from '../../../replication/log/replicated-log.ts';
-import { MAX_STREAMS, type StreamDefinition, type StreamInfo } from '../engine.ts';
-import { streamFull } from '../errors.ts';
+import { type StreamDefinition, type StreamInfo } from '../engine.ts';
 import { canCreateStream } from '../stream-count.ts';
 import type { FetchRound } from './catch-up.ts';
 import type { DiskGuard } from './disk-guard.ts';
@@ -43,8 +42,6 @@ export interface StreamsServiceDeps {
   readonly stamp: () => CommandStamp;
   /** Returns the label of the data key that must be created, if this member has a new journal key. */
   readonly missingKeyLabel: () => string | undefined;
-  /** Lists the connected members that are too old to decode version 2 of the log encoding. */
-  readonly outdatedMembers: () => readonly string[];
   readonly guard?: DiskGuard;
 }
 
@@ -177,29 +174,21 @@ export class StreamsService {
 
   /** Replicates a new encryption key. Its label, `madeFor`, names the member and journal key that need it. */
   async #addKey(label: string): Promise<unknown> {
-    const outdated = this.#deps.outdatedMembers().join(', ');
-    if (outdated !== '') {
-      const problem = `the version of quorate on ${outdated} cannot encrypt records`;
-      throw new QuorateError('not-supported', `${problem}; upgrade all members before you set the option encryption`);
-    }
     return this.#propose({ $stream: 'addKey', madeFor: label, key: this.#deps.machine.state.dataKeys.generate() }, 2);
   }
 
   /**
-   * Creates or updates a stream. The `open` command, which all releases understand, counts ordinary and dead-letter
-   * streams against one limit. At that limit, falls back to `openMore`, which counts them separately but requires
-   * upgraded members.
+   * Creates or updates a stream. Stored format: the `open` command counts ordinary and dead-letter streams against one
+   * limit. At that limit, falls back to `openMore`, which counts them separately.
    */
   async #open(definition: StreamDefinition): Promise<unknown> {
-    const { machine, outdatedMembers } = this.#deps;
+    const { machine } = this.#deps;
     try {
       return await this.#propose({ ...definition, $stream: 'open' });
     } catch (error) {
       if (!isQuorateError(error, 'stream-full') || !canCreateStream(definition.name, machine.state.streams))
         throw error;
-      if (outdatedMembers().length === 0) return this.#propose({ ...definition, $stream: 'openMore' }, 2);
-      const problem = `the version of quorate on ${outdatedMembers().join(', ')} allows ${MAX_STREAMS} streams with those of dead letters`;
-      throw streamFull(definition, `${problem}; upgrade all members, or delete some streams`);
+      return this.#propose({ ...definition, $stream: 'openMore' }, 2);
     }
   }
 

@@ -28,7 +28,7 @@ export interface TestProgram<State extends AnyState = AnyState, Result = unknown
 /** Options of {@link openTestApp}. Those of a member, such as `snapshotEveryEntries`, are passed to each member. */
 export interface TestAppOptions<State extends AnyState = AnyState, Result = unknown>
   extends
-    Omit<TestClusterOptions, 'openNode' | 'replicate'>,
+    Omit<TestClusterOptions, 'openNode'>,
     Pick<AppSettings, 'sagas' | 'coordinator'>,
     Omit<MemberSettings, 'onWarning' | 'revertTo'> {
   /** What `defineState` returned. @defaultValue none */

@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { pickOptions } from '../../../base/core/options.ts';
-import { reporter, warn } from '../../../base/core/report.ts';
+import { reporter } from '../../../base/core/report.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import { MemoryStore } from '../../../io/storage/memory.ts';
 import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.ts';
@@ -77,7 +77,7 @@ export class MemberProcess implements Member {
       const report = reporter({ ...options, clock: timeline.clock }, `member ${this.id} of a test cluster failed`);
       incarnation.replica = await openReplicaOn(
         {
-          ...pickOptions(options, 'callTimeoutMs maxWatches maxSessions sessionTimeoutMs replicate log'),
+          ...pickOptions(options, 'callTimeoutMs maxWatches maxSessions sessionTimeoutMs onWarning log'),
           transport,
           journal,
           state: definition,
@@ -85,7 +85,6 @@ export class MemberProcess implements Member {
           random: this.#random,
           // A crashed process reports nothing.
           onError: (error) => void (this.#incarnation === incarnation && report(error)),
-          onWarning: options.onWarning ?? (({ code, message }) => warn(options, code, message)),
         },
         (parts) => this.#openNode(parts),
       );

@@ -23,7 +23,6 @@ export interface TestStateOptions extends Omit<
   | 'incarnation'
   | 'onRequest'
   | 'revertTo'
-  | 'maxApplyDelayMs'
 > {
   /** Seeds all randomness: the same seed gives the same run. A whole number from 0 to 2^32 - 1. @defaultValue 1 */
   readonly seed?: number;
@@ -31,12 +30,6 @@ export interface TestStateOptions extends Omit<
    * The wall time before the members start, in milliseconds since the Unix epoch. @defaultValue 2025-01-01T00:00:00Z
    */
   readonly wallMs?: number;
-  /**
-   * Called with warnings about mistakes in the state's commands and queries.
-   *
-   * @defaultValue a function that writes the warning to `log`, or emits a process warning if `log` is not set
-   */
-  readonly onWarning?: NonNullable<ReplicaOptions['onWarning']>;
   /** Opens the node of a member, as for `openReplicaOn`: `(parts) => MultiPaxosNode.open(parts)`. @defaultValue Raft */
   readonly openNode?: (
     parts: NodeParts & { readonly members?: Readonly<Record<NodeId, string | null>> },
@@ -59,7 +52,7 @@ export interface Settings extends Required<
 }
 
 const KEYS =
-  `${RAFT_TUNING_KEYS} callTimeoutMs maxWatches maxSessions sessionTimeoutMs replicate onError log onWarning wallMs openNode` as const;
+  `${RAFT_TUNING_KEYS} callTimeoutMs maxWatches maxSessions sessionTimeoutMs onError log onWarning wallMs openNode` as const;
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz';
 
 /**

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Claim } from '../../../../src/entries/jobs.ts';
+import type { Collection } from '../../../../src/replication/state/collections/collection.ts';
 import { unwrapResult } from '../../../../src/replication/state/call-result.ts';
 import type { Usage } from '../../../../src/replication/state/capacity.ts';
 import { CANCELLED_OUTCOME } from '../../../../src/services/jobs/engine.ts';
@@ -156,8 +157,8 @@ it.each([3, 300])(
       'q',
       jobs.map(({ id }) => ({ id, claim: 'c', type: 'done' })),
     );
-    const queues = store.collection('queues', 'orderedMap');
-    queues.redo!('q', { ...(queues.current('q') as object), history: undefined });
+    const queues = store.collection('queues', 'orderedMap') as Collection & { get(key: string): object };
+    queues.redo!('q', { ...queues.get('q'), history: undefined });
     await engine.remove('q', ['1000', jobs[0]!.id]);
     expect(unwrapResult(store.query({ name: 'usage', args: [] }, { time: clock.wall() }))).toMatchObject({
       used: JOB_BYTES + 3,

@@ -1,0 +1,31 @@
+import { NotLeaderError } from '../log/log-errors.ts';
+import type { Proposer } from './retrying-call.ts';
+
+/** The methods by which a proposer is recognized as a node of a log. */
+interface NodeMethods<Result> {
+  readonly changeMembers?: unknown;
+  readonly proposeAnywhere?: Proposer<Result>['propose'];
+}
+
+const REMEDY = 'this log does not forward commands, so open the session on a LeaderRoute';
+
+/**
+ * Adapts a node of a log for a session; any other proposer is returned as it is. A follower forwards the commands if its
+ * protocol can, which is safe because the log drops duplicates. Otherwise it refuses them, where a retry would wait
+ * until it leads.
+ */
+export function forSession<Result>(proposer: Proposer<Result> & NodeMethods<Result>): Proposer<Result> {
+  if (proposer.proposeAnywhere !== undefined) return { propose: proposer.proposeAnywhere.bind(proposer) };
+  if (proposer.changeMembers === undefined) return proposer;
+  const explain = (error: unknown): never => {
+    if (!namesLeader(error)) throw error;
+    const explained = new NotLeaderError(error.leader, { outcome: error.outcome });
+    explained.message += `; ${REMEDY}`;
+    throw explained;
+  };
+  return { propose: (command, options) => proposer.propose(command, options).catch(explain), isFinal: namesLeader };
+}
+
+function namesLeader(error: unknown): error is NotLeaderError {
+  return error instanceof NotLeaderError && error.leader !== null;
+}
