@@ -72,6 +72,7 @@ export default {
       'StateCalls',
       'Expiries',
       'PlainFunction',
+      'PlainInput',
       'PlainParts',
       'PlainTest',
     ],

@@ -80,8 +80,9 @@ const rpcTrips = (protocol: string, connect: typeof overHttp): Trips => ({
 export const EXCEPT = {
   // The codec does not know whether a schema restores the value, or whether the peer is written in TypeScript.
   'defineService method type implement: an input over HTTP': ['Date', 'class instance', 'object with toJSON', 'URL'],
-  // Its types reject a declared `Buffer`.
+  // Their types reject a declared `Buffer`.
   'RegisterNode: an argument, the value in a change function, and the result': ['Buffer'],
+  'defineState map orderedMap queue openTestState: an argument, a result and a stored value': ['Buffer'],
 };
 
 export const inMemoryTrips: Trips = {

@@ -218,8 +218,8 @@ export const clientSessionMutants: readonly Mutant[] = [
     name: 'retries in a new session a command that the old session may have applied',
     suite: client,
     file: 'replication/sessions/session.ts',
-    find: "!isExpired || error.outcome === 'unknown' || !this.#canReopen",
-    replace: '!isExpired || !this.#canReopen',
+    find: "!isExpired || error.outcome === 'unknown'",
+    replace: '!isExpired',
   },
   {
     name: "reopens a session while the old session's commands are in flight",

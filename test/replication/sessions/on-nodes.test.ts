@@ -1,7 +1,13 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.ts';
 import { openRequests, type ReplicatedLog } from '../../../src/entries/host.ts';
-import { LeaderRoute, openSession, serveClients, withSessions, type SessionAnswer } from '../../../src/entries/host/sessions.ts';
+import {
+  LeaderRoute,
+  openSession,
+  serveClients,
+  withSessions,
+  type SessionAnswer,
+} from '../../../src/entries/host/sessions.ts';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
@@ -52,7 +58,8 @@ describe.each([
     const calls: Promise<unknown>[] = [];
     for (const number of NUMBERS) {
       calls.push(session.propose(Uint8Array.of(number)));
-      if (number === 50) calls.push(fault === 'crash' ? leader.transport.close() : (leader.node.stop?.() ?? leader.node.close()));
+      if (number === 50)
+        calls.push(fault === 'crash' ? leader.transport.close() : (leader.node.stop?.() ?? leader.node.close()));
       await clock.run(number < 70 ? 1 : 50);
     }
     await time.settled(Promise.all(calls));

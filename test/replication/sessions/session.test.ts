@@ -491,15 +491,6 @@ describe('openSession', () => {
 });
 
 describe('an expired session', () => {
-  it('rejects a command with `session-expired` and a `failed` outcome', async () => {
-    const proposer = new ScriptedProposer();
-    const session = await proposer.open();
-    await proposer.log.append(proposer.log.close(session.number));
-    const error = await failure(session.propose(bytes('x')));
-    expect(error).toMatchObject({ name: 'SessionExpiredError', code: 'session-expired', outcome: 'failed' });
-    expect(session.status().expired).toBe(true);
-  });
-
   it('rejects a command with an unknown outcome when an earlier attempt may have been applied', async () => {
     const proposer = new ScriptedProposer();
     const session = await proposer.open();
@@ -512,33 +503,21 @@ describe('an expired session', () => {
     expect(proposer.lines).toEqual(['x']);
   });
 
-  it('rejects with a `failed` outcome if all earlier attempts definitely failed', async () => {
+  it('is reopened if all earlier attempts at the command definitely failed', async () => {
     const proposer = new ScriptedProposer();
     const session = await proposer.open();
     proposer.fates = ['not the leader'];
     await proposer.log.append(proposer.log.close(session.number));
-    const proposal = failure(session.propose(bytes('x')));
+    const proposal = session.propose(bytes('x'));
     await proposer.clock.run(1000);
-    expect(await proposal).toMatchObject({ code: 'session-expired', outcome: 'failed' });
+    expect(await proposal).toBe('1: x');
   });
 
-  it('rejects queued and later commands without proposing them', async () => {
-    const proposer = new ScriptedProposer();
-    const session = await proposer.open({ maxOutstanding: 1 });
-    await proposer.log.append(proposer.log.close(session.number));
-    const proposals = ['a', 'b', 'c'].map((text) => failure(session.propose(bytes(text))));
-    for (const error of await Promise.all(proposals)) expect(error).toMatchObject({ code: 'session-expired' });
-    await expect(session.propose(bytes('d'))).rejects.toMatchObject({ code: 'session-expired', outcome: 'failed' });
-    expect(proposer.attempts).toHaveLength(1);
-  });
-});
-
-describe('an expired session under the version 1 rules', () => {
   /** Returns the types of the commands sent after the initial open. */
   const types = (proposer: ScriptedProposer): string[] => proposer.attempts.map(({ type }) => type);
 
   it('is reopened, and the command is applied in the new session', async () => {
-    const proposer = new ScriptedProposer('long ago');
+    const proposer = new ScriptedProposer();
     const session = await proposer.open();
     await proposer.log.append(proposer.log.close(session.number));
     expect(await session.propose(bytes('x'))).toBe('1: x');
@@ -548,7 +527,7 @@ describe('an expired session under the version 1 rules', () => {
   });
 
   it('is reopened once for all queued commands, which keep their order', async () => {
-    const proposer = new ScriptedProposer('long ago');
+    const proposer = new ScriptedProposer();
     const session = await proposer.open({ maxOutstanding: 2 });
     await proposer.log.append(proposer.log.close(session.number));
     await Promise.all(['a', 'b', 'c', 'd'].map((text) => session.propose(bytes(text))));
@@ -557,7 +536,7 @@ describe('an expired session under the version 1 rules', () => {
   });
 
   it('does not retry a command that may already have been applied', async () => {
-    const proposer = new ScriptedProposer('long ago');
+    const proposer = new ScriptedProposer();
     const session = await proposer.open();
     proposer.fates = ['unanswered'];
     const [first, second] = [failure(session.propose(bytes('x'))), session.propose(bytes('y'))];
@@ -573,7 +552,7 @@ describe('an expired session under the version 1 rules', () => {
   });
 
   it('is not reopened while another command is still in flight', async () => {
-    const proposer = new ScriptedProposer('long ago');
+    const proposer = new ScriptedProposer();
     const session = await proposer.open();
     await proposer.log.append(proposer.log.close(session.number));
     proposer.fates = ['pending'];
@@ -585,7 +564,7 @@ describe('an expired session under the version 1 rules', () => {
   });
 
   it('stops reopening if the waiting command is aborted', async () => {
-    const proposer = new ScriptedProposer('long ago');
+    const proposer = new ScriptedProposer();
     const session = await proposer.open();
     await proposer.log.append(proposer.log.close(session.number));
     proposer.fates = ['answered', 'lost'];
@@ -600,7 +579,7 @@ describe('an expired session under the version 1 rules', () => {
   });
 
   it('rejects a command with `session-expired` if the session cannot be reopened', async () => {
-    const proposer = new ScriptedProposer('long ago');
+    const proposer = new ScriptedProposer();
     const session = await proposer.open();
     await proposer.log.append(proposer.log.close(session.number));
     const propose = proposer.propose.bind(proposer);
@@ -610,7 +589,7 @@ describe('an expired session under the version 1 rules', () => {
   });
 
   it('is reopened by the next command after a failed reopen', async () => {
-    const proposer = new ScriptedProposer('long ago');
+    const proposer = new ScriptedProposer();
     const session = await proposer.open({ repeat: () => false });
     await proposer.log.append(proposer.log.close(session.number));
     proposer.fates = ['answered', 'not the leader'];
@@ -622,7 +601,7 @@ describe('an expired session under the version 1 rules', () => {
   });
 
   it('can be closed while it is reopening', async () => {
-    const proposer = new ScriptedProposer('long ago');
+    const proposer = new ScriptedProposer();
     const session = await proposer.open();
     await proposer.log.append(proposer.log.close(session.number));
     proposer.fates = ['answered', 'pending'];
@@ -636,7 +615,7 @@ describe('an expired session under the version 1 rules', () => {
   });
 
   it('counts the time spent reopening towards `callTimeoutMs`', async () => {
-    const proposer = new ScriptedProposer('long ago');
+    const proposer = new ScriptedProposer();
     const session = await proposer.open({ callTimeoutMs: 100 });
     await proposer.log.append(proposer.log.close(session.number));
     proposer.fates = ['answered', ...refusals(99)];
@@ -774,11 +753,11 @@ describe('closing a session', () => {
 
   it('sends no close command if the session has expired', async () => {
     const proposer = new ScriptedProposer();
-    const session = await proposer.open();
+    const session = await proposer.open({ keepAlive: true });
     await proposer.log.append(proposer.log.close(session.number));
-    await failure(session.propose(bytes('x')));
+    await proposer.clock.run(200_000);
     await session.close();
-    expect(proposer.attempts).toMatchObject([{ type: 'command' }]);
+    expect(proposer.attempts).toMatchObject([{ type: 'keepAlive' }]);
   });
 
   it('makes later commands reject with `closed`', async () => {

@@ -57,8 +57,6 @@ describe('a cluster that replicates calls', () => {
     expect(seats(cluster)).toEqual(['1A', '1A', '1A']);
   });
 
-
-
   it('delays the switch to updates while a member is down', async () => {
     const cluster = await withCalls();
     await restart(cluster, ['a', 'b'], booking);
@@ -96,9 +94,7 @@ describe('a cluster that replicates calls', () => {
     const refusal = await cluster.rejection(cluster.client(booking).state.hold('1B'));
     expect(refusal).toMatchObject({ code: 'not-supported', message: expect.stringContaining('custom collections') });
   });
-
 });
-
 
 it('`stop()` takes a snapshot while the log holds calls, so that the next release re-executes none', async () => {
   const cluster = await withCalls();

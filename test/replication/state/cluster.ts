@@ -1,7 +1,14 @@
 import { seededRandom, type Channel, type Clock, type NodeId, type Transport } from '../../../src/entries/core.ts';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import type { TestClusterOptions } from '../../../src/entries/state/testing.ts';
-import { counter, openClient, openReplica, type AnyState, type Replica, type StateClient } from '../../../src/entries/state.ts';
+import {
+  counter,
+  openClient,
+  openReplica,
+  type AnyState,
+  type Replica,
+  type StateClient,
+} from '../../../src/entries/state.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
@@ -20,7 +27,10 @@ export const logs: Readonly<Record<string, TestClusterOptions>> = {
 /** Adds a collection that cannot apply updates, like those of the store, so that the state's log holds calls. */
 export function loggingCalls<State extends AnyState>(state: State): State {
   const { kind, create } = counter();
-  const custom: CollectionKind = { kind, create: (changes) => Object.assign(create(changes), { redo: undefined }) as never };
+  const custom: CollectionKind = {
+    kind,
+    create: (changes) => Object.assign(create(changes), { redo: undefined }) as never,
+  };
   return { ...state, collections: { ...(state.collections as object), custom } };
 }
 

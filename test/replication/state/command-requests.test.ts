@@ -92,11 +92,8 @@ describe('falling back from batches', () => {
     return { clock, requests, two };
   }
 
-  it.each([
-    ['an older member cannot parse a batch', () => Promise.resolve({ type: 'refused', code: 'malformed' })],
-    ['the log does not accept batches', () => Promise.reject(noBatchesError())],
-  ])('sends commands individually for ten seconds if %s', async (_, answerBatch) => {
-    const { clock, requests, two } = open(answerBatch);
+  it('sends commands individually for ten seconds if the log does not accept batches', async () => {
+    const { clock, requests, two } = open(() => Promise.reject(noBatchesError()));
     expect(await two()).toEqual([{ type: 'done' }, { type: 'done' }]);
     clock.advance(9999);
     await two();

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { sessionLimits } from '../../../src/replication/sessions/session-command.ts';
+import { sessionLimits, sessionRules } from '../../../src/replication/sessions/session-command.ts';
 import { Housekeeping } from '../../../src/replication/state/housekeeping.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
@@ -12,7 +12,7 @@ it('a leader retries proposing the session limits until they apply, and reports 
   const done = vi.fn(async () => {});
   const housekeeping = new Housekeeping({
     log: { status: () => ({ id: 'a', leader: 'a', addresses: { a: null }, failed: null }) },
-    machine: { sessions: () => ({ limits }), contents: { chain: {}, programs: { members: ['a'] } } },
+    machine: { sessions: () => ({ limits, rules: 2 }), contents: { chain: {}, programs: { members: ['a'] } } },
     versions: { isAnnounced: true },
     kind: {},
     clock: time.clock,
@@ -24,6 +24,23 @@ it('a leader retries proposing the session limits until they apply, and reports 
   expect(propose.mock.calls).toEqual([[sessionLimits(limits)], [sessionLimits(limits)]]);
   expect(report.mock.calls).toEqual([[error]]);
   expect(done).toHaveBeenCalledOnce();
+});
+
+it('a leader moves a log from the first session rules to the newest', async () => {
+  const time = new VirtualTime();
+  const sessions: { limits: object; rules?: number } = { limits: { maxSessions: 4096, sessionTimeoutMs: 600_000 } };
+  const propose = vi.fn(async () => (sessions.rules = 2));
+  const housekeeping = new Housekeeping({
+    log: { status: () => ({ id: 'a', leader: 'a', addresses: { a: null }, failed: null }) },
+    machine: { sessions: () => sessions, contents: { chain: {}, programs: { members: ['a'] } } },
+    versions: { isAnnounced: true },
+    kind: {},
+    clock: time.clock,
+    propose,
+    async done() {},
+  } as never);
+  await time.settled(housekeeping.run());
+  expect(propose.mock.calls).toEqual([[sessionRules()]]);
 });
 
 it.each([

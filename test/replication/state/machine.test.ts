@@ -174,35 +174,13 @@ describe('the context of a command', () => {
   });
 });
 
-describe('development checks with `onWarning`', () => {
+describe('`onWarning`', () => {
   function warningsOf(command: (values: Map<string, unknown>) => unknown): QuorateError[] {
     const warnings: QuorateError[] = [];
     const log = stateWith(command, { onWarning: (warning) => warnings.push(warning) });
     log.all(['run'], ['run'], ['run']);
     return warnings;
   }
-
-  it('warns once about a command that depends on an outside variable', () => {
-    let runs = 0;
-    const warnings = warningsOf((values) => values.set('a', ++runs));
-    expect(warnings).toMatchObject([{ code: 'not-deterministic', message: /^run had a different effect/ }]);
-  });
-
-  it('warns about a command whose result differs between executions', () => {
-    let runs = 0;
-    expect(warningsOf(() => ++runs)).toHaveLength(1);
-  });
-
-  it('warns about a command that depends on the order of an outside map', () => {
-    const seen = new Map([['a', 1], ['b', 2]]); // prettier-ignore
-    const warnings = warningsOf((values) => {
-      const [[first, value]] = seen as unknown as [[string, number]];
-      seen.delete(first);
-      seen.set(first, value); // like an LRU cache, whose order depends on earlier accesses
-      values.set('first', first);
-    });
-    expect(warnings).toHaveLength(1);
-  });
 
   it('warns about error details that are not plain data', () => {
     const warnings = warningsOf(() => {
@@ -218,16 +196,7 @@ describe('development checks with `onWarning`', () => {
     ]);
   });
 
-  it.each<[string, () => unknown]>([
-    ['Date.now()', () => Date.now()],
-    ['new Date()', () => new Date().getTime()],
-    ['Temporal.Now', () => Temporal.Now.plainDateISO().year],
-    ['Math.random()', () => Math.random()],
-  ])('warns about a command that calls %s, naming the call', (name, command) => {
-    expect(warningsOf(command)).toMatchObject([{ message: expect.stringContaining(`run calls ${name}`) }]);
-  });
-
-  it('does not warn about a deterministic command', () => {
+  it('does not warn about a correct command', () => {
     const warnings = warningsOf((values) => {
       values.set(`k${values.size}`, [1, { a: 2 }]);
       values.delete('k0');

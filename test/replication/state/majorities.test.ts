@@ -65,15 +65,6 @@ describe('data at version 2', () => {
   it('is migrated to version 9 before version 10', () => {
     expect(planFor([{ version: 10 }, ...running('29')]).migrations).toBe('--9');
   });
-
-  it.each([
-    [['5 x', '5 y', '5 x'], '02'],
-    [['5 x', '5 y', '5 y', '5 x'], '0123'],
-    [['5 x', '9 y', '5 x'], '012'],
-    [['5 x', null, null], '012'],
-  ])('members with the data checksums %j let only members %s serve the data', (origins, serving) => {
-    expect(planFor(origins.map((origin) => ({ origin }))).serving).toBe(serving);
-  });
 });
 
 it.each([

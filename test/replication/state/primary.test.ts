@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { plainCommand } from '../../../src/entries/host/sessions.ts';
 import { counter, defineState, map, queue, schedule } from '../../../src/entries/state.ts';
@@ -13,7 +13,7 @@ import { Primary, type PrimaryOptions } from '../../../src/replication/state/upd
 import { StateLog } from './state-log.ts';
 import { Epoch } from '../../../src/replication/state/updates/epoch.ts';
 import { LostRuns } from '../../../src/replication/state/updates/lost-runs.ts';
-import { encodePart } from '../../../src/replication/state/updates/update.ts';
+import { encodePart, UpdateWriter } from '../../../src/replication/state/updates/update.ts';
 
 const state = defineState(
   { values: map<string, string>(), line: queue<string>(), sum: counter(), timers: schedule() },
@@ -58,7 +58,6 @@ class Pair {
   readonly clock = new VirtualClock(0, 1_700_000_000_000);
   readonly members = [0, 1].map(() => new StateLog(state, { clock: this.clock }));
   readonly proposed: { data: Uint8Array; resolve(answer: CommandAnswer): void; reject(reason: unknown): void }[] = [];
-  shouldSwitchBack = false;
   #primary = this.#newPrimary();
 
   static async start(): Promise<Pair> {
@@ -85,7 +84,6 @@ class Pair {
     return new Primary({
       ...options,
       versions,
-      kind: { shouldSwitchBack: () => this.shouldSwitchBack },
     } as unknown as PrimaryOptions);
   }
 
@@ -251,10 +249,15 @@ describe.each(['the log', 'a snapshot'])('a new primary whose state came from %s
   });
 });
 
-it('the command index keeps increasing after switching back to replicating calls', async () => {
+it('the command index keeps increasing after a stored update that switches the log back to calls', async () => {
   const pair = await Pair.start();
   await pair.run(...Array.from({ length: 50 }, () => call('add')));
-  pair.shouldSwitchBack = true;
+  const { take } = UpdateWriter.prototype as {
+    take: (this: UpdateWriter, ...args: Parameters<UpdateWriter['take']>) => Uint8Array;
+  };
+  using _ = vi.spyOn(UpdateWriter.prototype, 'take').mockImplementation(function (this: UpdateWriter, store, update) {
+    return take.call(this, store, Object.assign(update, { isLast: true }));
+  });
   await pair.run(call('add'));
   for (const member of pair.members) expect((member.call('stamp') as number[])[0]).toBeGreaterThan(50);
 });

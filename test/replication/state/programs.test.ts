@@ -6,7 +6,7 @@ import { loggingCalls, StateCluster } from './cluster.ts';
 it.each([
   ['fewer commands', defineState({}, { kept() {} })],
   ['a different command in its place', defineState({}, { kept() {}, other() {} })],
-])("in a log of calls, a command becomes unavailable if a member restarts with %s", async (_, program) => {
+])('in a log of calls, a command becomes unavailable if a member restarts with %s', async (_, program) => {
   const cluster = await StateCluster.start<AnyState>(loggingCalls(defineState({}, { kept() {}, dropped() {} })));
   await cluster.clock.run(1000);
   const leader = cluster.leader!;

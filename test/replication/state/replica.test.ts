@@ -88,7 +88,6 @@ describe('members that also serve a second network', () => {
   });
 });
 
-
 describe('a client of a state', () => {
   it.each(ids)('has no `knownLeader` until a command succeeds (first member contacted: %s)', async (first) => {
     const cluster = await StateCluster.start(store);
@@ -161,7 +160,7 @@ describe('a client of a state', () => {
   });
 });
 
-describe("a rolling upgrade of a log of calls", () => {
+describe('a rolling upgrade of a log of calls', () => {
   const newer = defineState(
     store.collections,
     { ...store.commands, sum: ({ adds, values }) => adds.value + values.size },

@@ -36,10 +36,7 @@ function outdatedMember() {
 
 it('a member answers metadata requests, but hides member addresses on a client-only transport', () => {
   const { answer } = outdatedMember();
-  expect([TIME_OF_DAY, 'members'].map((body) => answer(body))).toEqual([
-    7,
-    { a: 'a:1' },
-  ]);
+  expect([TIME_OF_DAY, 'members'].map((body) => answer(body))).toEqual([7, { a: 'a:1' }]);
   expect(answer('members', 'b', false)).toEqual({ a: null });
 });
 

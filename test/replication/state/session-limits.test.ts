@@ -68,7 +68,14 @@ it.each([
   ['a batch with session limits', encodeBatch([sessionLimits({}), sessionLimits({})])],
   [
     'an announcement in a session',
-    encodeSessionCommand({ type: 'command', stampMs: 0, session: 1, sequence: 1, lowest: 1, payload: encodeCall(announcement('a', [])) }),
+    encodeSessionCommand({
+      type: 'command',
+      stampMs: 0,
+      session: 1,
+      sequence: 1,
+      lowest: 1,
+      payload: encodeCall(announcement('a', [])),
+    }),
   ],
 ])('a client on an extra transport cannot send %s', async (_, command) => {
   const { time, replicas } = await start({ a: {} });

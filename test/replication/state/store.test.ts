@@ -2,7 +2,6 @@ import { expect, it, vi } from 'vitest';
 import { defineState, map, queue, schedule, type CommandState } from '../../../src/entries/state.ts';
 import { combineStates } from '../../../src/replication/state/combine.ts';
 import { Store } from '../../../src/replication/state/store.ts';
-import { catchWarnings } from '../../support/warnings.ts';
 
 const collections = {
   values: map<string, { name: string; note: null; bytes: Uint8Array } | number>(),
@@ -45,15 +44,12 @@ it('a scheduled call drops trailing `undefined` arguments', () => {
   expect(store.changes.during(() => store.scheduler.takeNext())?.args).toEqual([1, null]);
 });
 
-it('an in-place change to nested bytes is stored without losing the other fields', () => {
-  catchWarnings();
-  const { store } = run(({ values }) => {
+it('an in-place change to nested bytes refuses the command', () => {
+  const { result } = run(({ values }) => {
     values.set('a', { name: 'ann', note: null, bytes: Uint8Array.of(1) });
     (values.get('a') as { bytes: Uint8Array }).bytes.fill(2);
   });
-  expect([...store.declared('values', 'map').records()]).toEqual([
-    ['a', { name: 'ann', note: null, bytes: Uint8Array.of(2) }],
-  ]);
+  expect(result).toMatchObject({ error: { code: 'read-only' } });
 });
 
 it('a `ReferenceError` in a command is reported as `function-failed`', () => {

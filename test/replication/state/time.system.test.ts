@@ -33,7 +33,7 @@ it('an entry set while all clocks were a year ahead still expires after its TTL'
   expect(await cluster.state.isHeld()).toBe(false);
 });
 
-it.each(ids)("in a log of calls, `context.time` ignores a wrong clock on %s after a restart", async (id) => {
+it.each(ids)('in a log of calls, `context.time` ignores a wrong clock on %s after a restart', async (id) => {
   await using cluster = await openTestCluster(loggingCalls(state), {
     electionTimeoutMs: 300,
     heartbeatIntervalMs: 100,

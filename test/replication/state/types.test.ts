@@ -64,13 +64,28 @@ describe('the `Plain` type', () => {
     expectTypeOf<Plain<Any>>().toBeAny();
     expectTypeOf<Plain<unknown>>().toBeUnknown();
     expectTypeOf<IsPlain<Json | Tree<Json> | Chain<number>>>().toEqualTypeOf<true>();
-    expectTypeOf<IsPlain<Buffer | Uint8Array | Readonly<Uint8Array> | Readonly<Buffer>>>().toEqualTypeOf<true>();
+    expectTypeOf<IsPlain<Uint8Array | Readonly<Uint8Array>>>().toEqualTypeOf<true>();
     expectTypeOf<
       IsPlain<{ a: Any; b: unknown; c: object; d?: never; e: Record<string, unknown> }>
     >().toEqualTypeOf<true>();
     expectTypeOf<IsPlain<Seat & { [brand]: () => void; readonly kind: typeof brand }>>().toEqualTypeOf<true>();
     // eslint-disable-next-line @typescript-eslint/no-wrapper-object-types -- programs use it
     expectTypeOf<IsPlain<Object>>().toEqualTypeOf<true>();
+  });
+
+  compiles('rejects a `Buffer` in a type that is read back, and accepts it as a value', () => {
+    expectTypeOf<IsPlain<Buffer>>().toEqualTypeOf<false>();
+    expectTypeOf<IsPlain<{ hashes: Readonly<Buffer>[] }>>().toEqualTypeOf<false>();
+    // @ts-expect-error -- the map would return a Uint8Array
+    some<ReplicatedMap<string, Buffer>>().set('a', some<Buffer>());
+    // @ts-expect-error -- the command would get a Uint8Array
+    void clientOf(defineState({}, { put: (_, bytes: Buffer) => bytes.length })).state.put(some<Buffer>());
+    // @ts-expect-error -- the caller would get a Uint8Array
+    defineState({}, { hash: () => some<Buffer>() });
+    const state = defineState({}, { echo: (_, _bytes: Uint8Array): Uint8Array => some<Buffer>() });
+    void clientOf(state).state.echo(some<Buffer>());
+    some<ReplicatedMap<string, Uint8Array>>().set('a', some<Buffer>());
+    some<ReplicatedSchedule>().add('echo', [some<Buffer>()], { delayMs: 1 });
   });
 
   compiles('accepts the readonly and branded types that collections return', () => {

@@ -151,7 +151,7 @@ describe('a log of updates', () => {
     expect(await one.state.add()).toBe(4);
   });
 
-  it("refuses a leftover call with `overloaded`", async () => {
+  it('refuses a leftover call with `overloaded`', async () => {
     const { one, propose } = await captureEntry();
     const answer = await propose(withTimestamp(plainCommand(encodeCall({ name: 'add', args: [] })), 1));
     expect([answer, one.local.sum()]).toEqual([{ type: 'refused', code: 'overloaded' }, 3]);

@@ -120,7 +120,6 @@ describe('a failing migration', () => {
     expect(dataVersions(cluster)).toBe('2,2,2');
   });
 
-
   it('rejects `ready()` and calls if no member can serve, until a fixed release is deployed', async () => {
     const cluster = new StateCluster<AnyState>();
     const open = async (state: AnyState) => {
@@ -238,23 +237,21 @@ it.each<[string, object]>([
 });
 
 describe('a version 1 member whose peer can revert the data from version 2', () => {
-  const versionsWith = (failure: string | null, outvoted: string | null) => {
+  const versionsWith = (failure: string | null) => {
     const other = { version: 2, wanted: 1, reverts: true, failure, origin: null };
     return new Versions({
       id: 'a',
       definition: { version: 1 },
       machine: { contents: { chain: { version: 2 } }, programs: { factsOf: () => other } },
-      kind: { isOutvoted: (id: string) => id === outvoted },
       peers: { voters: ['a', 'b'], all: ['a', 'b'] },
     } as never);
   };
 
   it.each([
-    ['waits for the peer to revert', null, null, ['b'], false],
-    ["is stuck if the peer's revert has failed", 'it threw', null, [], true],
-    ["is stuck if the peer's data has diverged", null, 'b', [], true],
-  ])('%s', (_, failure, outvoted, migrating, isStuck) => {
-    const versions = versionsWith(failure, outvoted);
+    ['waits for the peer to revert', null, ['b'], false],
+    ["is stuck if the peer's revert has failed", 'it threw', [], true],
+  ])('%s', (_, failure, migrating, isStuck) => {
+    const versions = versionsWith(failure);
     expect([versions.migrating, versions.isStuck]).toEqual([migrating, isStuck]);
   });
 });

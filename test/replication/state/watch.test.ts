@@ -38,7 +38,7 @@ describe('a watch', () => {
     },
   );
 
-  it("yields changes in a log of calls", async () => {
+  it('yields changes in a log of calls', async () => {
     await using one = await openTestState(loggingCalls(state));
     const seen = await collectResults(one, one.watch('get', ['k']));
     await one.state.put('k', 1).then(() => one.advance(10));

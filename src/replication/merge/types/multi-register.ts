@@ -1,7 +1,8 @@
+import type { Plain } from '../../state/plain.ts';
 import { plainType, decodeValue, type MergeType, type Site } from './type.ts';
 
 /** A register that keeps all concurrent writes, until a later write replaces them. */
-export class MergedMultiRegister<Value> {
+export class MergedMultiRegister<Value, Input = Plain<Value>> {
   /** The handle to this value's path in the replica's store. */
   readonly #location: Site;
 
@@ -20,7 +21,7 @@ export class MergedMultiRegister<Value> {
    * Replaces all values that this replica sees with the given value, which must be plain data.
    * @throws NotEncodableError
    */
-  set(value: Value): void {
+  set(value: Input): void {
     this.#location.write(value);
   }
 

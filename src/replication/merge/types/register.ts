@@ -1,10 +1,11 @@
 import { compareHybridTimestamps, isHybridTimestamp, type HybridTimestamp } from '../../../base/clock/hybrid.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
+import type { Plain } from '../../state/plain.ts';
 import type { Entry } from '../store.ts';
 import { encodeWithPrefix, plainType, decodeValue, type MergeType, type Site } from './type.ts';
 
 /** A last-writer-wins register. Of two concurrent writes, the one with the later timestamp wins on all replicas. */
-export class MergedRegister<Value> {
+export class MergedRegister<Value, Input = Plain<Value>> {
   /** The handle to this value's path in the replica's store. */
   readonly #location: Site;
 
@@ -19,7 +20,7 @@ export class MergedRegister<Value> {
   }
 
   /** Sets the value, which must be plain data. @throws NotEncodableError */
-  set(value: Value): void {
+  set(value: Input): void {
     const { ms, counter } = this.#nextTimestamp();
     this.#location.writeBytes(encodeWithPrefix([ms, counter], value));
   }
