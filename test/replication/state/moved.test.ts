@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import type { AddressRedirect } from '../../../src/io/driver/member-addresses.ts';
 import { preferConfigured, refuseCopy, storeNewAddress } from '../../../src/replication/state/node/moved.ts';

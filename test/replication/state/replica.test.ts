@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.ts';
 import { NotLeaderError } from '../../../src/entries/host.ts';
-import { defineState, map, openClient } from '../../../src/entries/state.ts';
+import { defineState, openClient } from '../../../src/entries/state.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { catchWarnings } from '../../support/warnings.ts';
 import { ids, loggingCalls, StateCluster } from './cluster.ts';

@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import type { Report } from '../../../base/core/report.ts';
 import { inMicrotask } from '../../../base/core/microtask.ts';
 import { unlessAborted, WakeablePause } from '../../../base/waiting/index.ts';
@@ -96,11 +96,12 @@ export class StreamsService {
 
   /**
    * Handles one stream request on the leader.
-   * @throws NotLeaderError, and the errors of `StreamEngine` methods
+   * @throws NotLeaderError, ClosedError after the member has failed, and the errors of `StreamEngine` methods
    */
   async answer(request: StreamsRequest, signal: AbortSignal | undefined): Promise<unknown> {
     const { node, machine, guard } = this.#deps;
-    const { id, leader } = node.status();
+    const { id, leader, failed } = node.status();
+    if (failed !== null) throw new ClosedError('the failed member', { cause: failed });
     if (leader !== id) throw new NotLeaderError(leader);
     if (request.$stream === 'append')
       return guard?.peers === undefined ? this.#append(request) : guard.admit(request, () => this.#append(request));

@@ -403,6 +403,11 @@ export class Coordinator implements AsyncDisposable {
   readonly #onStoreError = (error: unknown): void => {
     // During shutdown, the application may close the store while the last poll is still running.
     if (this.#isClosing && isQuorateError(error, 'closed')) return;
+    // A closed store, such as that of a failed member, never reports another result.
+    if (isQuorateError(error, 'closed')) {
+      const closed = new ClosedError('the store of transactions', { outcome: 'unknown', cause: error });
+      for (const id of this.#waiters.ids) this.#waiters.reject(id, closed);
+    }
     const message = `the store of transactions does not answer: ${reasonOf(error)}`;
     if (this.#storeProblem !== message) this.#options.report.store(null, message, error);
     this.#storeProblem = message;

@@ -16,7 +16,7 @@ import { drive } from '../../jobs/drive.ts';
 /** An in-memory cluster of app members. Call its methods inside {@link inCluster}. */
 class Cluster {
   readonly clock = new VirtualClock(0, 1.8e12);
-  readonly network = new MemoryNetwork({ clock: this.clock });
+  readonly network: MemoryNetwork;
   readonly errors: unknown[] = [];
   readonly #ids: readonly string[];
   readonly #running = new Map<string, Pick<AppMember, 'close' | 'store'>>();
@@ -24,7 +24,8 @@ class Cluster {
   readonly #disks = new Map<string, Pick<AppReplicaOptions, 'journal' | 'files'>>();
   readonly #common = { clock: this.clock, onError: (error: unknown) => void this.errors.push(error) };
 
-  constructor(ids: readonly string[]) {
+  constructor(ids: readonly string[], latencyMs: number) {
+    this.network = new MemoryNetwork({ clock: this.clock, latencyMs });
     this.#ids = ids;
     for (const id of ids) this.#disks.set(id, { journal: new MemoryJournal(), files: memorySegmentFiles() });
   }
@@ -79,9 +80,9 @@ class Cluster {
  * Wraps a test so that it runs against a cluster in virtual time.
  * @param ids - one letter per member
  */
-export function inCluster(ids: string, test: (cluster: Cluster) => Promise<void>): () => Promise<void> {
+export function inCluster(ids: string, test: (cluster: Cluster) => Promise<void>, latencyMs = 0): () => Promise<void> {
   return () => {
-    const cluster = new Cluster(ids.split(''));
+    const cluster = new Cluster(ids.split(''), latencyMs);
     onTestFinished(() => drive(cluster.clock, cluster.close(), 500));
     return drive(cluster.clock, test(cluster), 500);
   };
