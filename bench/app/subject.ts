@@ -34,10 +34,7 @@ async function restartLoad(): Promise<Load> {
     await app.jobs.queue('mails').add(1);
     process.stdout.write(String(performance.now()));
     await app.close();`;
-  const start = () =>
-    promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program], {
-      env: { NODE_ENV: 'production' },
-    });
+  const start = () => promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program], {});
   return {
     async run(count) {
       const times: number[] = [];

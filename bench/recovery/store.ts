@@ -23,7 +23,7 @@ export async function startStore(
     const [id, port] = [IDS[i]!, ports[i]!];
     const directory = join(scratch.directory, `${protocol}-${id}`);
     const options: MemberOptions = { protocol, id, port, members, directory, electionTimeoutMs: ELECTION_MS };
-    const child = fork(MEMBER, [JSON.stringify(options)], { env: { ...process.env, NODE_ENV: 'production' } });
+    const child = fork(MEMBER, [JSON.stringify(options)]);
     scratch.watch(child);
     leaders[i] = null;
     return child.on('message', ({ leader }: { leader: string | null }) => (leaders[i] = leader));

@@ -1,6 +1,5 @@
 import { buffer } from 'node:stream/consumers';
-import { NotLeaderError } from 'quorate/host';
-import { openSession, plainCommand, withSessions } from 'quorate/host/sessions';
+import { plainCommand, withSessions } from 'quorate/host/sessions';
 import { PaxosNode, RegisterNode } from 'quorate/paxos';
 import { AsyncPrimaryBackupNode } from 'quorate/primary-backup';
 import { majority } from 'quorate/quorum';
@@ -63,15 +62,6 @@ const replaying = (replay: () => unknown) => () =>
   RaftNode.open({ ...nodeOptions(), journal: Object.assign(new MemoryJournal(), { replay }), stateMachine: { apply } });
 
 /** Opens a session on a node that rejects the first 12 attempts with `NotLeaderError`. */
-const openingOnFollower = () =>
-  withNode(withSessions({ apply }), (node) => {
-    let attempts = 0;
-    const propose = (command: Uint8Array) =>
-      attempts++ < 12 ? Promise.reject(new NotLeaderError('b')) : node.propose(command);
-    const options = { minPauseMs: 1, maxPauseMs: 1 };
-    return openSession(untyped({ propose }), options).catch(() => {});
-  });
-
 async function decide(value: unknown) {
   await using node = await PaxosNode.open(nodeOptions());
   return await node.propose(untyped(value));
@@ -184,7 +174,6 @@ export default {
     ['append without a promise', withJournal({ append() {} }), { refused: 'journal.append' }],
     ['checkpoint without a promise', withJournal({ checkpoint() {} }), { refused: 'journal.checkpoint' }],
   ],
-  openSession: [['on a follower', openingOnFollower, { warns: 'forwardProposals' }]],
   'one system for both phases': [
     ['PaxosNode', () => PaxosNode.open({ ...nodeOptions(), quorums: untyped(majority(['a'])) }), { refused: 'phase' }],
     [

@@ -28,11 +28,10 @@ class Cluster extends VirtualTime {
   readonly #journals = new Map(ids.map((id) => [id, new MemoryJournal()]));
   readonly #common = { state, clock: this.clock, random: seededRandom(1), onError: (): void => {} };
   protocol = 'Raft';
-  features: readonly string[] | undefined;
   more: object = {};
   #count = 0;
 
-  static async start(settings: Partial<Pick<Cluster, 'protocol' | 'features' | 'more'>>): Promise<Cluster> {
+  static async start(settings: Partial<Pick<Cluster, 'protocol' | 'more'>>): Promise<Cluster> {
     const cluster = Object.assign(new Cluster(), settings);
     for (const id of ids) await cluster.open(id);
     await cluster.settled(cluster.replicas.get('a')!.state.get());
@@ -40,7 +39,7 @@ class Cluster extends VirtualTime {
   }
 
   async open(id: NodeId): Promise<void> {
-    const transport = this.network.transport(id, this.features && { features: this.features });
+    const transport = this.network.transport(id);
     const options = { ...this.#common, ...this.more, transport, journal: this.#journals.get(id)! };
     const opening = openReplicaOn(options, (parts) => protocols[this.protocol]!(parts, ++this.#count));
     this.replicas.set(id, await this.settled(opening));
@@ -171,17 +170,5 @@ describe('a client', () => {
     const { sent } = cluster.network;
     expect([sent.get('many'), sent.get('none')]).toEqual([sent.get('one'), undefined]);
     expect(sent.get('one')).toBeLessThanOrEqual(20);
-  });
-
-  it('does not send leader polls to members that run an older version', async () => {
-    const asked: unknown[] = [];
-    const features = ['first-command', 'state-updates'];
-    const cluster = await Cluster.start({ features, more: { onRequest: (body: unknown) => asked.push(body) } });
-    const client = cluster.client('client');
-    await cluster.settled(client.state.add());
-    cluster.network.silent.add(cluster.leader!);
-    const call = client.state.add();
-    expect(await cluster.soonAfterElection(call)).toEqual(['no answer']);
-    expect([await cluster.settled(call), asked]).toEqual([2, []]);
   });
 });

@@ -21,15 +21,12 @@ it('the memory engine accepts a dead-letter stream at the 1,000-stream limit', a
   await expect(streams.engine.open(LAYOUT)).rejects.toThrow('there may be 1000 streams;');
 });
 
-it('a dead-letter stream can be created at the stream limit once all members support format 2', async () => {
-  const { clock, engine, info, machine, outdatedMembers: outdated, node } = await bareMember();
+it('a dead-letter stream can be created at the stream limit', async () => {
+  const { clock, engine, info, machine, node } = await bareMember();
   for (const name of names(999)) machine.state.streams.set(name, machine.state.find(info));
   await expect(engine.open({ ...LAYOUT, name: 'more' })).rejects.toThrow('there may be 1000 streams;');
-  outdated.mockReturnValue(['b']);
-  await expect(engine.open({ ...LAYOUT, name: 's.g.dead' })).rejects.toThrow('upgrade all members');
-  outdated.mockReturnValue([]);
   await engine.open({ ...LAYOUT, name: 's.g.dead' });
-  expect(node.propose.mock.calls.map(([command]) => command[1])).toEqual([1, 1, 1, 1, 2]);
+  expect(node.propose.mock.calls.map(([command]) => command[1])).toEqual([1, 1, 1, 2]);
   await clock.run(RECLAIM_MS);
   await engine.open({ ...LAYOUT, maxBytes: 1e6 });
   await clock.run(RECLAIM_MS);

@@ -101,7 +101,7 @@ export class StreamsService {
   async answer(request: StreamsRequest, signal: AbortSignal | undefined): Promise<unknown> {
     const { node, machine, guard } = this.#deps;
     const { id, leader, failed } = node.status();
-    if (failed !== null) throw new ClosedError('the failed member', { cause: failed });
+    if (failed) throw new ClosedError('the failed member', { cause: failed });
     if (leader !== id) throw new NotLeaderError(leader);
     if (request.$stream === 'append')
       return guard?.peers === undefined ? this.#append(request) : guard.admit(request, () => this.#append(request));

@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.ts';
-import type { QuorateError } from '../../../../src/entries/core.ts';
 import { counter, defineState, map } from '../../../../src/entries/state.ts';
 import { openCoordinator, saga } from '../../../../src/entries/transaction.ts';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
@@ -358,14 +357,9 @@ describe("an app's rate limiters", () => {
 it(
   '`maxSessions` of an app also limits the sessions of its store',
   inCluster('a', async (cluster) => {
-    await cluster.startAll({ maxSessions: 4 });
+    const a = await cluster.startAll({ maxSessions: 4 });
     await cluster.sleep(2000);
-    const codes: unknown[] = [];
-    for (let i = 0; i < 5; i++)
-      await cluster
-        .client()
-        .store.put('key', 'value')
-        .catch(({ code }: QuorateError) => codes.push(code));
-    expect(new Set(codes)).toEqual(new Set(['too-many-sessions']));
+    for (let i = 0; i < 5; i++) await cluster.client().store.put('key', 'value');
+    expect(a.store.status().sessions).toMatchObject({ sessions: 4, limits: { maxSessions: 4 } });
   }),
 );

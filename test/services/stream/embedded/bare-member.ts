@@ -34,7 +34,7 @@ export async function bareMember(definition: Partial<StreamDefinition> = {}) {
     propose: vi.fn(async (command: Uint8Array) => (await apply(command))[0]),
   };
   const stamp = { time: 0, maxKeys: 3, segmentBytes: 2 ** 24 };
-  const cluster = { missingKeyLabel: vi.fn<() => string | undefined>(), outdatedMembers: vi.fn((): string[] => []) };
+  const cluster = { missingKeyLabel: vi.fn<() => string | undefined>() };
   const service = new StreamsService({ node: node as never, machine, clock, report, stamp: () => stamp, ...cluster });
   const ask = vi.fn((request: StreamsRequest, { signal }: { signal?: AbortSignal | undefined }) =>
     service.answer(request, signal),

@@ -132,15 +132,6 @@ it('the leader adds one data key and switches to format 2 when it has a new jour
   expect(await data()).toEqual([...'0123']);
 });
 
-it('a stream member rejects appends that need encryption until all members support it', async () => {
-  const { append, missingKeyLabel: keyWanted, outdatedMembers: outdated, data } = await open();
-  keyWanted.mockReturnValue('a 1');
-  outdated.mockReturnValueOnce(['b']);
-  await expect(append(0)).rejects.toThrow('on b cannot encrypt');
-  await append(0, 'k', '2');
-  expect(await data()).toEqual(['2']);
-});
-
 it('`addKey` throws if the member has no cipher', async () => {
   const { files, stamp } = await open();
   const command = { $stream: 'addKey', madeFor: 'a 1', key: new Uint8Array(32), ...stamp } as const;
