@@ -37,7 +37,7 @@ export type {
   VersionOptions,
 } from '../replication/state/define.ts';
 export type { Key } from '../base/core/key.ts';
-export type { Plain, PlainResults } from '../replication/state/plain.ts';
+export type { Plain, PlainResults } from '../base/codec/plain-type.ts';
 export { openReplica, openReplicaOn } from '../replication/state/replica.ts';
 export type {
   LogReplicaOptions,

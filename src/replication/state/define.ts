@@ -3,7 +3,7 @@ import { checkFunction, checkNumber, checkOptions } from '../../base/core/option
 import type { Part } from './cluster/groups.ts';
 import type { CollectionKind } from './collections/collection.ts';
 import type { CommandContext, QueryContext } from './context.ts';
-import type { Plain, PlainResults } from './plain.ts';
+import type { Plain, PlainResults } from '../../base/codec/plain-type.ts';
 
 /** The collections of a state, by name. */
 export type Collections = Readonly<Record<string, CollectionKind>>;

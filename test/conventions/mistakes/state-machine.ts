@@ -61,7 +61,6 @@ const withJournal = (methods: object) => async () => {
 const replaying = (replay: () => unknown) => () =>
   RaftNode.open({ ...nodeOptions(), journal: Object.assign(new MemoryJournal(), { replay }), stateMachine: { apply } });
 
-/** Opens a session on a node that rejects the first 12 attempts with `NotLeaderError`. */
 async function decide(value: unknown) {
   await using node = await PaxosNode.open(nodeOptions());
   return await node.propose(untyped(value));

@@ -1,6 +1,6 @@
 import { isInstance } from '../../../base/core/copies.ts';
 import type { Key } from '../../../base/core/key.ts';
-import type { Plain } from '../plain.ts';
+import type { Plain } from '../../../base/codec/plain-type.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { CollectionKind } from './collection.ts';
 import type { SkipsPage } from './expired.ts';

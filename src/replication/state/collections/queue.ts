@@ -1,6 +1,6 @@
 import type { ChangeLog } from '../change-log.ts';
 import type { ValueOwner } from '../copy-on-read.ts';
-import type { Plain } from '../plain.ts';
+import type { Plain } from '../../../base/codec/plain-type.ts';
 import type { Collection, CollectionKind } from './collection.ts';
 import { copyForStorage } from './stored-value.ts';
 import { entriesOf, SortedPages } from './sorted-pages.ts';
