@@ -58,7 +58,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     MemoryTransactionStore.clean MemoryTransactionStore.count MemoryTransactionStore.create MemoryTransactionStore.get
     MemoryTransactionStore.list MemoryTransactionStore.overdueNames MemoryTransactionStore.renew
     MemoryTransactionStore.restart MemoryTransactionStore.suspend MemoryTransactionStore.update
-    MemoryTransactionStore.woken Proposer.propose SegmentFiles.list SegmentFiles.read SegmentFiles.remove
+    MemoryTransactionStore.woken SegmentFiles.list SegmentFiles.read SegmentFiles.remove
     SegmentFiles.sync SegmentFiles.truncate SegmentFiles.write SnapshotStore.get StreamEngine.append
     StreamEngine.append.untilFree StreamEngine.bounds StreamEngine.boundsOf StreamEngine.deduplicationWindowMs
     StreamEngine.delete StreamEngine.erase StreamEngine.find StreamEngine.list StreamEngine.offsetAt StreamEngine.open
