@@ -147,6 +147,9 @@ interface Batch<Result> {
 const NOT_APPLIED_WARNING =
   'a command in the log is not a command of a session, so it is not applied; propose through openSession or plainCommand, and use withSessions from the first entry of a log';
 
+/** A fork's answer to a command that is ahead of its predecessor. It had no effect, and must not enter the log. */
+export const OUT_OF_ORDER: SessionAnswer<never> = { type: 'refused', code: 'overloaded' };
+
 const DONE: SessionAnswer<never> = { type: 'done' };
 
 /** The answer to commands that return nothing, as most do. */
@@ -168,6 +171,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #order = new CommandOrder();
   #warnOnce = warnOnce;
   #table = new SessionTable();
+  #isFork = false;
   /** Delegates to the wrapped state machine, if that has this method. */
   declare readonly restoredFromBackup?: NonNullable<StateMachine['restoredFromBackup']>;
 
@@ -210,11 +214,12 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
 
   /**
    * Wraps another state machine with a copy of the session table. Given the same commands, both make the same
-   * decisions.
+   * decisions, except that the fork answers {@link OUT_OF_ORDER}: its commands are not in the log yet.
    */
   fork(machine: StateMachine<Result>): WrappedMachine<Result> {
     const fork = new WrappedMachine(machine, this.#codec, { isSmall: this.#isSmall });
     fork.#table = this.#table.fork();
+    fork.#isFork = true;
     return fork;
   }
 
@@ -233,17 +238,17 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     if (command?.type === 'command' && this.#table.find(command.session)?.results.get(command.sequence)) return;
     const payload = command !== null && 'payload' in command ? command.payload : null;
     if (payload !== null) runCheckCommand(this.#machine, payload);
-    if (!this.admit(command)) throw outOfOrderError();
+    if (!this.#admit(command)) throw outOfOrderError();
   }
 
   /** Whether a command may enter the log now, in which case the caller must propose it. See {@link CommandOrder}. */
-  admit(command: SessionCommand | null): boolean {
+  #admit(command: SessionCommand | null): boolean {
     return command?.type !== 'command' || this.#order.admit(command, this.#table);
   }
 
-  /** Like {@link admit}, for commands that enter the log together or not at all. */
+  /** Whether a batch of commands may enter the log now. They are admitted together or not at all. */
   admitAll(commands: readonly (SessionCommand | null)[]): boolean {
-    if (commands.every((command) => this.admit(command))) return true;
+    if (commands.every((command) => this.#admit(command))) return true;
     for (const command of commands) if (command?.type === 'command') this.#order.retract(command);
     return false;
   }
@@ -293,6 +298,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     const command = parseSessionCommand(data, this.#commandOffset(data));
     switch (command?.type) {
       case 'command':
+        if (this.#isFork && !this.#admit(command)) return OUT_OF_ORDER;
         return this.#deduplicate(batch, index, command);
       case 'plain':
         return addToBatch(batch, { index, data: command.payload }, null);

@@ -7,7 +7,7 @@ import { crc32 } from '../../../base/core/crc32.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import type { CommittedCommand } from '../../log/state-machine.ts';
 import { parseSessionCommand } from '../../sessions/session-command.ts';
-import type { WrappedMachine } from '../../sessions/with-sessions.ts';
+import { OUT_OF_ORDER, type WrappedMachine } from '../../sessions/with-sessions.ts';
 import type { DueCall } from '../scheduler.ts';
 import { isRefused, toRefusal, type CommandAnswer, type CallResult, type Refusal } from '../call-result.ts';
 import type { ExpirySlot } from '../collections/timetable.ts';
@@ -16,7 +16,6 @@ import type { StateContents } from '../contents.ts';
 import type { CollectionMachine } from '../machine.ts';
 import { ANNOUNCEMENT } from '../programs.ts';
 import { SLOW_MS, type LostRuns, type SlowRun } from './lost-runs.ts';
-import { NOT_APPLIED } from './update-log.ts';
 import { UpdateWriter, type Update } from './update.ts';
 
 /**
@@ -27,6 +26,9 @@ const EXPIRIES_PER_UPDATE = 128;
 
 /** How long a scheduled command is postponed if this program lacks it, in milliseconds. */
 const UNKNOWN_RETRY_MS = 10_000;
+
+/** Takes the position of a command that did not run. Members skip it. */
+const NO_COMMAND = /* @__PURE__ */ new Uint8Array(0);
 
 /** An update that is ready to propose, with the results to report once it is committed. */
 export interface PreparedUpdate {
@@ -242,13 +244,11 @@ export class Epoch {
   }
 
   /** Runs session commands, except those that are ahead of their predecessors. Must be the last step of an update. */
-  runCommands(commands: readonly Uint8Array[]): void {
-    const isAdmitted = commands.map((data) => this.#sessions.admit(parseSessionCommand(data)));
-    this.#commands = commands.filter((_, at) => isAdmitted[at]);
-    const numbered = this.#commands.map((data) => ({ index: ++this.#lastCommandNumber, data }));
-    const answers = this.#sessions.apply(numbered) as readonly CommandAnswer[]; // state functions are synchronous
-    let next = 0;
-    this.#answers = isAdmitted.map((wasRun) => (wasRun ? answers[next++]! : NOT_APPLIED));
+  runCommands(commands: Uint8Array[]): void {
+    this.#commands = commands;
+    const numbered = commands.map((data) => ({ index: ++this.#lastCommandNumber, data }));
+    this.#answers = this.#sessions.apply(numbered) as readonly CommandAnswer[]; // state functions are synchronous
+    for (let at = 0; at < commands.length; at++) if (this.#answers[at] === OUT_OF_ORDER) commands[at] = NO_COMMAND;
   }
 
   /** Runs a command that the sessions have found to be new, and adds its changes and result to the update. */
