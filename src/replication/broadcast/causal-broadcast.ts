@@ -1,4 +1,5 @@
 import { sizeOf } from '../../base/codec/plain-size.ts';
+import { LinkedMap } from '../../base/collections/linked-map.ts';
 import { callListeners } from '../../base/core/call-listener.ts';
 import type { Clock } from '../../base/core/clock.ts';
 import type { Codec } from '../../base/core/codec.ts';
@@ -42,6 +43,10 @@ export interface CausalBroadcastOptions extends BroadcastOptions, ReportOptions 
  */
 const CONFIRM_ALL_MS = 500;
 
+/** The limits of the values that wait for a slow member: a multiple of `maxKept`, and their size. */
+const MAX_UNSENT_WINDOWS = 100;
+const MAX_UNSENT_BYTES = 64 * 1024 * 1024;
+
 const OPTION_KEYS = 'transport members channelName clock exchangeEveryMs giveUpAfterMs maxKept onError log';
 
 /** The events of a {@link CausalBroadcast}, with the arguments of their listeners. */
@@ -69,7 +74,7 @@ export interface CausalBroadcastStatus extends Omit<NodeStatus, 'admitted'> {
   readonly peers: readonly NodeId[];
   /** Whether the broadcast has a list of members. Until then, an empty `peers` does not mean that it is alone. */
   readonly isKnown: boolean;
-  /** How many values wait for that list. */
+  /** How many values wait for that list, or for a slow member. */
   readonly unsent: number;
 }
 
@@ -94,9 +99,11 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   readonly #id: NodeId;
   /** The channels of this library have a codec, unless they pass objects. */
   readonly #channel: Channel & { readonly codec?: Codec | null };
-  /** The values that wait for the first member list. */
-  readonly #unsent: unknown[] = [];
-  readonly #maxUnsent: number;
+  /** The values that wait for the member list or for room in the send window, by their position among all values. */
+  readonly #unsent = new LinkedMap<number, { readonly value: unknown; readonly bytes: number }>();
+  #unsentBytes = 0;
+  readonly #maxKept: number;
+  /** How many values `send` has accepted. */
   #sentCount = 0;
   #closed: Promise<void> | undefined;
   /** The sequence number of the last local value that was reported as too large. */
@@ -121,8 +128,11 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     this.#clock = checkedClock;
     this.#id = transport.id;
     this.#waits = new PeerWaits(checkedClock);
-    this.#machine = new ChangingGroupMachine(options, state, () => this.#waits.wake());
-    this.#maxUnsent = options.maxKept ?? DEFAULT_MAX_BUFFERED;
+    this.#machine = new ChangingGroupMachine(options, state, () => {
+      this.#sendWaiting();
+      this.#waits.wake();
+    });
+    this.#maxKept = options.maxKept ?? DEFAULT_MAX_BUFFERED;
     this.#channel = transport.channel(channelName);
     this.#driver = new ChannelDriver({
       machine: this.#machine,
@@ -132,6 +142,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       store: async () => {}, // the machine persists nothing
       deliver: (output) => this.#deliver(output),
       dropped: (to, message, reason) => {
+        if (reason === 'unreachable') this.#machine.window.setReachable(to, false);
         if (reason === 'too-large' && message.type === 'value' && message.sender === transport.id)
           this.#reportTooLarge(to, message.number);
       },
@@ -146,11 +157,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       clock: checkedClock,
       transport,
       reporting: options,
-      onChange: (peers) => {
-        this.#driver.command({ type: 'members', members: peers });
-        if (this.#unsent.length === 0 || !this.#members.isKnown) return;
-        for (const value of this.#unsent.splice(0)) this.#driver.command({ type: 'send', value });
-      },
+      onChange: (peers) => this.#driver.command({ type: 'members', members: peers }),
     });
     if (isMemberSource(members)) this.#members.follow(members, { keepsSuspected: true });
     else this.#members.set(memberIds);
@@ -162,22 +169,39 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
    *
    * @throws ClosedError once closed
    * @throws NotEncodableError if the transport's codec refuses the value
-   * @throws QuorateError with code `overloaded` if `members` is a source that has not yielded a list yet, and
-   * `maxKept` values are already queued
+   * @throws QuorateError with code `overloaded` if too many values wait: `maxKept` for the list of members to be known,
+   * or 100 times as many, or 64 MiB, for a slow member
    */
   send(value: unknown): void {
     this.#driver.requireOpen();
-    if (this.#unsent.length >= this.#maxUnsent)
-      throw new QuorateError(
-        'overloaded',
-        'members has yielded no list yet; check service discovery, or raise maxKept',
-      );
+    const { size } = this.#unsent;
+    if (size >= this.#maxKept && !this.#members.isKnown) throw noListError();
+    if (size >= MAX_UNSENT_WINDOWS * this.#maxKept || this.#unsentBytes >= MAX_UNSENT_BYTES)
+      throw slowMemberError(size);
+    let bytes = sizeOf(value);
     // A value that fails to encode after it has its number would end the broadcast. Plain data needs no trial.
-    if (sizeOf(value) === Infinity)
-      this.#channel.codec?.encode({ type: 'value', sender: this.#id, number: 1, after: {}, value });
+    if (bytes === Infinity)
+      bytes = this.#channel.codec?.encode({ type: 'value', sender: this.#id, number: 1, after: {}, value }).length ?? 0;
+    if (size === 0 && this.#hasRoom) this.#driver.command({ type: 'send', value });
+    else {
+      this.#unsent.set(this.#sentCount, { value, bytes });
+      this.#unsentBytes += bytes;
+    }
     this.#sentCount++;
-    if (this.#members.isKnown) this.#driver.command({ type: 'send', value });
-    else this.#unsent.push(value);
+  }
+
+  get #hasRoom(): boolean {
+    const { sentCount, window } = this.#machine;
+    return this.#sentCount - this.#unsent.size - sentCount < window.room && this.#members.isKnown;
+  }
+
+  #sendWaiting(): void {
+    while (this.#unsent.size > 0 && this.#hasRoom) {
+      const { value, bytes } = this.#unsent.first!;
+      this.#unsent.delete(this.#sentCount - this.#unsent.size);
+      this.#unsentBytes -= bytes;
+      this.#driver.command({ type: 'send', value });
+    }
   }
 
   /**
@@ -194,18 +218,24 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   /** Returns the current status of the broadcast. */
   status(): CausalBroadcastStatus {
     const { peers, isKnown } = this.#members;
-    return { id: this.#id, peers: [...peers], isKnown, unsent: this.#unsent.length, ...this.#driver.status };
+    return { id: this.#id, peers: [...peers], isKnown, unsent: this.#unsent.size, ...this.#driver.status };
   }
 
   /**
-   * Closes the broadcast once another member has confirmed all values sent here. It waits up to three seconds for that,
-   * and then reports `unreachable`. Closing twice is harmless.
+   * Closes the broadcast once another member has confirmed all values sent here. After three seconds without
+   * progress, it reports `unreachable`. Closing twice is harmless.
    */
   async close(): Promise<void> {
     await (this.#closed ??= this.#close());
   }
 
   async #close(): Promise<void> {
+    const isSent = (): boolean => this.#unsent.size === 0 || !this.#members.isKnown;
+    this.#machine.window.isClosing = true;
+    for (let left = Infinity; !isSent() && this.#unsent.size < left;) {
+      left = this.#unsent.size;
+      await this.#waits.untilOrTimeout(isSent, () => {});
+    }
     const startedAt = this.#clock.now();
     const exchange = (): void => this.#driver.command({ type: 'exchange' });
     const isConfirmed = (): boolean => {
@@ -255,9 +285,18 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   }
 }
 
-/** Compatibility: the names in a list are not dialed. They may only look like addresses, as `worker:1` does. */
+/** The names in a list are not dialed, since they may only look like addresses, as `worker:1` does. */
 function readMembers(members: FixedMembers): ListedMember[] {
   return checkFixedMembers(members).map(({ id, address = null }) => ({ id, address }));
+}
+
+function noListError(): QuorateError {
+  return new QuorateError('overloaded', 'members has yielded no list yet; check service discovery, or raise maxKept');
+}
+
+function slowMemberError(count: number): QuorateError {
+  const remedy = 'send more slowly, or pause while status().unsent is high';
+  return new QuorateError('overloaded', `${count} values wait for a slow member; ${remedy}`);
 }
 
 function lostError(sender: NodeId, count: number): QuorateError {

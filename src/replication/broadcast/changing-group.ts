@@ -9,12 +9,15 @@ import { mergeVectors, type VersionVector } from '../../base/clock/vector.ts';
 import { evictOldest } from '../../base/collections/evict.ts';
 import type { Input } from '../../base/core/machine.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { CausalBroadcastMachine, GIVE_UP_AFTER_MS, type BroadcastOptions } from './machine.ts';
+import { CausalBroadcastMachine, DEFAULT_MAX_BUFFERED, GIVE_UP_AFTER_MS, type BroadcastOptions } from './machine.ts';
 import type { BroadcastMessage } from './messages.ts';
+import { SendWindow } from './send-window.ts';
 import type { BroadcastCommand, BroadcastState } from './state.ts';
 
 /** The maximum number of processes outside the member list that are tracked at once. */
 const MAX_UNLISTED = 100;
+
+const CONFIRMATIONS_PER_WINDOW = 8;
 
 /** `exchange` sends this member's version vector to all peers, and asks for theirs. */
 export type GroupCommand = BroadcastCommand | { readonly type: 'exchange' };
@@ -27,6 +30,9 @@ export type GroupCommand = BroadcastCommand | { readonly type: 'exchange' };
 export class ChangingGroupMachine extends CausalBroadcastMachine {
   /** How many `send` commands have run. */
   sentCount = 0;
+  readonly window: SendWindow;
+  /** After how many values the peers are asked to confirm, so that the window reopens without waiting for a timer. */
+  readonly #confirmEvery: number;
   readonly #giveUpAfterMs: number;
   readonly #onStep: () => void;
   #listedMembers: readonly NodeId[] = [];
@@ -49,6 +55,8 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   constructor(options: BroadcastOptions, state: BroadcastState, onStep: () => void) {
     super(options, state);
     this.#giveUpAfterMs = options.giveUpAfterMs ?? GIVE_UP_AFTER_MS;
+    this.window = new SendWindow(options.maxKept ?? DEFAULT_MAX_BUFFERED, this.#giveUpAfterMs);
+    this.#confirmEvery = Math.ceil(this.window.room / CONFIRMATIONS_PER_WINDOW);
     this.#onStep = onStep;
   }
 
@@ -68,18 +76,17 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
       this.#applyMembers(now);
     }
     super.step(input as Input<BroadcastMessage, BroadcastCommand>, now);
+    this.window.update(this.state(), now);
     this.#onStep();
   }
 
   protected override onCommand(command: GroupCommand, now: number): void {
     if (command.type === 'send') {
-      this.sentCount++;
-      return super.onCommand(command, now);
-    }
-    if (command.type === 'exchange') {
-      for (const id in this.state().peers) this.#reportSeen(id, true);
+      super.onCommand(command, now);
+      if (++this.sentCount % this.#confirmEvery === 0) this.#exchange();
       return;
     }
+    if (command.type === 'exchange') return this.#exchange();
     // Acknowledge a removed member's values now. It may need that to close, and its later requests will be ignored.
     for (const id of this.#listedMembers) if (!command.members.includes(id)) this.#reportSeen(id, false);
     for (const id of this.#listedMembers) if (this.#hasValuesInTransit(id)) this.#unlistedLastSeenAt.set(id, now);
@@ -90,6 +97,7 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
 
   protected override onMessage(from: NodeId, message: BroadcastMessage, now: number): void {
     const { peers, seen } = this.state();
+    this.window.setReachable(from, true);
     const hasNewValues = lastSentBy(from, message) > (seen[from] ?? 0);
     if (hasNewValues && (from in seen || from in this.#vectorAtStart)) this.#admit(from, now);
     const peer = peers[from];
@@ -105,6 +113,10 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
     if (message.type === 'value') this.#admitSenders(message.after, now);
     if (message.type === 'seen') this.#admitFromHandshakes(message.seen, now);
     super.onMessage(from, message, now);
+  }
+
+  #exchange(): void {
+    for (const id in this.state().peers) this.#reportSeen(id, true);
   }
 
   #reportSeen(to: NodeId, asks: boolean): void {

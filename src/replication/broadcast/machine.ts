@@ -50,7 +50,7 @@ export interface BroadcastOptions {
   readonly giveUpAfterMs?: number;
   /**
    * How many values per sender are kept for members that lack them; the same limit applies to values that arrived too
-   * early. A member that falls further behind loses the oldest.
+   * early. A `CausalBroadcast` holds further values back for a slow member. A member that stays silent loses the oldest.
    * @defaultValue 1000
    */
   readonly maxKept?: number;

@@ -1,0 +1,55 @@
+/**
+ * Flow control for a member's own values. The sender keeps only `maxKept` of them for resending, so it must not get
+ * further than that ahead of a peer that is still receiving.
+ */
+import type { NodeId } from '../../base/core/node-id.ts';
+import type { BroadcastState } from './state.ts';
+
+/** How long a peer that is probably gone holds values back. A reconnect, or a peer's first answer, takes less. */
+const SHORT_WAIT_MS = 1000;
+
+interface Progress {
+  /** The sequence number of the last value that the peer has confirmed. */
+  confirmed: number;
+  /** When the peer last confirmed more values, or lacked none. */
+  at: number;
+  lacksValues: boolean;
+  isUnreachable: boolean;
+}
+
+export class SendWindow {
+  /** How many more values may be sent. */
+  room: number;
+  /** A closing sender cannot wait for `giveUpAfterMs`. */
+  isClosing = false;
+  readonly #size: number;
+  readonly #giveUpAfterMs: number;
+  readonly #peers = new Map<NodeId, Progress>();
+
+  constructor(size: number, giveUpAfterMs: number) {
+    this.room = this.#size = size;
+    this.#giveUpAfterMs = giveUpAfterMs;
+  }
+
+  /** Records that the transport has no connection to a peer, or that a message from the peer has arrived. */
+  setReachable(id: NodeId, isReachable: boolean): void {
+    const progress = this.#peers.get(id);
+    if (progress !== undefined) progress.isUnreachable = !isReachable;
+  }
+
+  /** Computes `room`. A peer that has stopped confirming values does not count, or it would stall all the others. */
+  update({ id, peers, seen }: BroadcastState, now: number): void {
+    const sent = seen[id]!;
+    this.room = this.#size;
+    for (const peer of this.#peers.keys()) if (peers[peer] === undefined) this.#peers.delete(peer);
+    for (const peer in peers) {
+      const { known, first } = peers[peer]!;
+      const confirmed = Math.max(known[id] ?? 0, first - 1);
+      let progress = this.#peers.get(peer);
+      if (progress?.lacksValues !== true || confirmed !== progress.confirmed)
+        this.#peers.set(peer, (progress = { confirmed, at: now, lacksValues: confirmed < sent, isUnreachable: false }));
+      const waitMs = this.isClosing || progress.isUnreachable ? SHORT_WAIT_MS : this.#giveUpAfterMs;
+      if (now - progress.at < waitMs) this.room = Math.min(this.room, this.#size - (sent - confirmed));
+    }
+  }
+}
