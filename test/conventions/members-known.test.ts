@@ -133,25 +133,45 @@ describe('a source from gossip', () => {
     expect(await scene.settle(Promise.all([sales, second.member.join({ [A]: A })]))).toEqual([3, undefined]);
   });
 
-  it('lets a replica start at once if the attempt to join has failed long ago', async () => {
-    const scene = new Scene();
-    const { member, open } = gossip(scene, A);
-    await expect(scene.settle(member.join({ [B]: B }))).rejects.toMatchObject({ code: 'no-seed' });
-    await expect((await open()).ready()).resolves.toBeUndefined(); // the clock stands still
-  });
-
-  it('makes a broadcast queue a later value behind an earlier one when the attempt to join ends in between', async () => {
+  it.each([
+    ['without a journal', false],
+    ['with values in its journal', true],
+  ])("makes a replica's `ready` wait for as long as no seed has answered: %s", async (_, hasJournal) => {
     const scene = new Scene();
     const { member, transport } = gossip(scene, A);
-    const broadcast = scene.own(new CausalBroadcast({ ...scene.options, transport, members: memberEndpoints(member) }));
+    const options = { ...scene.options, transport, shape, ...(hasJournal && { journal: new MemoryJournal() }) };
+    const earlier = await openMergeReplica({ ...options, members: [A] });
+    earlier.data.sales.add(1);
+    await scene.settle(earlier.close());
+    await expect(scene.settle(member.join({ [B]: B }))).rejects.toMatchObject({ code: 'no-seed' });
+    const replica = scene.own(await openMergeReplica({ ...options, members: memberEndpoints(member) }));
+    await expect(scene.settle(replica.ready({ timeoutMs: 20_000 }))).rejects.toMatchObject({ code: 'timeout' });
+  });
+
+  it('makes a broadcast keep its values for as long as no seed has answered', async () => {
+    const scene = new Scene();
+    const open = (id: string) => {
+      const { member, transport } = gossip(scene, id);
+      if (id === A) member.join({ [B]: B }).catch(() => {});
+      return scene.own(new CausalBroadcast({ ...scene.options, transport, members: memberEndpoints(member) }));
+    };
+    open(A).send('tea');
+    await scene.run(20_000);
+    const onValue = vi.fn();
+    open(B).on('value', onValue);
+    await scene.run(40_000);
+    expect(onValue.mock.calls).toEqual([['tea', A]]);
+  });
+
+  it('makes a fleet cache report its deletes at `close` if no seed has answered', async () => {
+    const scene = new Scene();
+    const { member, transport } = gossip(scene, A);
     member.join({ [B]: B }).catch(() => {});
-    for (const ms of [9000, 2000]) {
-      await scene.run(ms);
-      broadcast.send(ms);
-    }
-    expect(broadcast.status().unsent).toBe(2);
-    await scene.run(3100);
-    expect(broadcast.status().unsent).toBe(0);
+    const cache = new FleetCache({ ...scene.options, transport, members: memberEndpoints(member), load: () => 1 });
+    await scene.settle(cache.delete('key'));
+    await scene.run(20_000);
+    await scene.settle(cache.close());
+    expect(scene.reports.at(-1)).toMatchObject({ message: expect.stringContaining('unconfirmed deletes') });
   });
 
   it('lets the replica of a first member that joins nobody start at once', async () => {
@@ -159,16 +179,13 @@ describe('a source from gossip', () => {
     await expect(replica.ready()).resolves.toBeUndefined(); // the clock stands still
   });
 
-  it('lets the first replica of a group start alone after five seconds', async () => {
+  it('lets the replica of a first member start if it follows the member through heartbeats', async () => {
     const scene = new Scene();
-    const { member, open } = gossip(scene, A);
-    member.join({ [B]: B }).catch(() => {});
-    const onReady = vi.fn();
-    void (await open()).ready().then(onReady);
-    await scene.run(4900);
-    expect(onReady).not.toHaveBeenCalled();
-    await scene.run(200);
-    expect(onReady).toHaveBeenCalled();
+    const { member, transport } = gossip(scene, A);
+    const options = { ...scene.options, transport };
+    const heartbeats = scene.own(new Heartbeats({ ...options, gpid: scene.gpid(), members: memberEndpoints(member) }));
+    const replica = scene.own(await openMergeReplica({ ...options, shape, members: heartbeats.endpoints() }));
+    await expect(scene.settle(replica.ready())).resolves.toBeUndefined();
   });
 });
 
@@ -329,7 +346,8 @@ describe('the source of heartbeats', () => {
     const scene = new Scene();
     expect(start(scene, B).endpoints().isKnown).toBe(true);
     const source = start(scene, A, { members: manualSource([A], false).source }).endpoints();
-    expect([(await scene.settle(source.next())).value, source.isKnown]).toEqual([[{ node: A }], false]);
+    await scene.run(60_000);
+    expect(source.isKnown).toBe(false);
   });
 
   it('has no list before its members have one, then keeps their weights, and ends at `close`', async () => {

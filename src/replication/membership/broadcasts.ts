@@ -97,33 +97,47 @@ export class Broadcasts {
   }
 
   /**
-   * Sends an event to all members, with the machine's `tell` command. The event is a query if `relays` is set.
+   * Sends an event to all members.
    *
    * @throws InvalidOptionError if the event is too large, OverloadedError if the queue is full, QuorateError with code
    *   `not-encodable`
    */
-  broadcast(name: string, value: unknown, relays: number | null = null): void {
+  broadcast(name: string, value: unknown): void {
+    this.#tell(name, this.#encode(name, value), null);
+  }
+
+  #encode(name: string, value: unknown): Uint8Array {
     if (typeof name !== 'string' || name === '') throw new InvalidOptionError('name', name, 'a non-empty string');
     const body = this.#codec.encode(value);
     const bytes = utf8Length(name) + body.length;
-    if (bytes > MAX_EVENT_BYTES)
-      throw new InvalidOptionError(
-        'value',
-        value,
-        `at most ${MAX_EVENT_BYTES} bytes including the event name, but has ${bytes}`,
-      );
+    if (bytes <= MAX_EVENT_BYTES) return body;
+    const allowed = `at most ${MAX_EVENT_BYTES} bytes including the event name, but has ${bytes}`;
+    throw new InvalidOptionError('value', value, allowed);
+  }
+
+  /** Submits an event to the machine. The event is a query if `relays` is set. */
+  #tell(name: string, body: Uint8Array, relays: number | null): void {
     if (!this.#machine.takesEvent(this.#unqueuedCount)) throw new OverloadedError('the broadcast queue', MAX_EVENTS);
     this.#command({ type: 'tell', name, body, relays });
     this.#unqueuedCount++;
   }
 
-  async query(name: string, value: unknown, options: QueryOptions): Promise<QueryResult> {
+  /** @param awaitJoin - given while the member is still joining, and so does not know whom to wait for */
+  async query(
+    name: string,
+    value: unknown,
+    options: QueryOptions,
+    awaitJoin?: () => Promise<void>,
+  ): Promise<QueryResult> {
     checkOptionKeys('query', checkOptions('options', options), QUERY_KEYS);
     const signal = checkSignal(options.signal);
+    const relays = checkNumber('relays', options.relays ?? 0, { min: 0, max: MAX_RELAYS });
+    const body = this.#encode(name, value);
+    if (awaitJoin !== undefined) await awaitJoin();
     const rounds = QUERY_ROUNDS * Math.ceil(Math.log10(this.#machine.size + 1));
-    const { timeoutMs = 2 * rounds * this.#gossipIntervalMs, relays = 0 } = options;
+    const { timeoutMs = 2 * rounds * this.#gossipIntervalMs } = options;
     checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
-    this.broadcast(name, value, checkNumber('relays', relays, { min: 0, max: MAX_RELAYS }));
+    this.#tell(name, body, relays);
     const others = Array.from(this.#machine.members()).filter(isLive);
     const missing = new Set([this.#machine.self, ...others].map((member) => member.name));
     const answered = Promise.withResolvers<void>();

@@ -2,6 +2,14 @@ import { QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import type { Member } from './member.ts';
 
+/** How long to wait for seeds by default: long enough for seeds that start together with this member. */
+export const JOIN_TIMEOUT_MS = 10_000;
+
+export function notJoinedError(timeoutMs: number): QuorateError {
+  const problem = `no seed answered within ${timeoutMs} ms, so this member cannot ask its group`;
+  return new QuorateError('no-seed', `${problem}; start a seed, or check the addresses of the seeds`);
+}
+
 export function noSeedError(names: readonly NodeId[], timeoutMs: number): QuorateError {
   const seedList = names.length > 5 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');
   return new QuorateError(

@@ -5,6 +5,7 @@ import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '
 import { listMembers, type FixedMembers } from '../../base/core/members.ts';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { createWarnOnce, reporter, resolveOnError } from '../../base/core/report.ts';
 import type { Report, ReportOptions, WarnOnce } from '../../base/core/report.ts';
@@ -12,14 +13,14 @@ import { checkClock, systemSeed } from '../../base/core/system.ts';
 import type { Channel, Transport } from '../../base/core/transport.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
 import type { WithGpidOrText } from '../../base/id/gpid.ts';
-import { checkSignal, soon, waitAtMost, holdProcessUntil } from '../../base/waiting/index.ts';
+import { checkSignal, soon, waitAtMost, withAnySignal, holdProcessUntil } from '../../base/waiting/index.ts';
 import { Driver } from '../../io/driver/driver.ts';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.ts';
 import { dialRecord, MemberAddresses } from '../../io/driver/member-addresses.ts';
 import { Broadcasts, type Broadcast, type QueryHandler, type QueryOptions, type QueryResult } from './broadcasts.ts';
 import type { MembershipCommand, MembershipOutput, PingAnswered } from './commands.ts';
-import { nameTakenError, noSeedError } from './join-errors.ts';
-import { joinProgressOf } from './join-progress.ts';
+import { JOIN_TIMEOUT_MS, nameTakenError, noSeedError, notJoinedError } from './join-errors.ts';
+import { JoinProgress } from './join-progress.ts';
 import { MembershipMachine } from './machine.ts';
 import type { Member, MemberMetadata } from './member.ts';
 import { packMessage, parseMessage, type GroupEvent, type MembershipMessage } from './messages.ts';
@@ -28,7 +29,6 @@ import { addressOf } from './own-address.ts';
 import { OwnMetadata } from './own-metadata.ts';
 import { sendAt } from './send-at.ts';
 import { initialState, type MembershipCounters, type MembershipState } from './state.ts';
-import { UnlistedMembers } from './unlisted-members.ts';
 
 /** Options of {@link Membership}. */
 export interface MembershipOptions extends MembershipProtocolOptions, ReportOptions {
@@ -130,7 +130,7 @@ export interface MembershipStatus extends MembershipCounters {
  */
 export class Membership extends Emitter<MembershipEvents> {
   /** @internal */
-  readonly unlisted: UnlistedMembers = new UnlistedMembers((name) => this.member(name) !== undefined);
+  readonly joinProgress: JoinProgress = new JoinProgress();
   readonly #clock: Clock;
   readonly #transport: Transport;
   readonly #channel: Channel;
@@ -208,21 +208,25 @@ export class Membership extends Emitter<MembershipEvents> {
    *
    * @param seeds - the addresses of some members, by name; or only their names, if the transport knows the addresses
    * @throws InvalidOptionError for invalid arguments; {@link ClosedError} once closed; the signal's reason on abort
-   * @throws QuorateError with code `no-seed` when no seed has answered in time; the seeds are still retried
+   * @throws QuorateError with code `no-seed` when no seed has answered in time. Its outcome is `unknown`, since the
+   * seeds are still retried
    * @throws QuorateError with code `same-id` when a running member that started later has the same name
    */
   async join(seeds: FixedMembers, options: JoinOptions = {}): Promise<void> {
     checkOptionKeys('join', checkOptions('options', options), 'signal timeoutMs', this.#warnOnce);
     const signal = checkSignal(options.signal);
-    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
+    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? JOIN_TIMEOUT_MS, { min: 1, integer: false });
     const listed = listMembers('seeds', seeds);
     const names = listed.map(({ id }) => checkNodeId('seeds', id)).filter((name) => name !== this.#transport.id);
     dialRecord(this.#transport, listed);
     void this.#announce({ type: 'join', seeds: names });
     this.#hasLeft = false;
-    if (names.length === 0) return joinProgressOf(this).complete();
-    joinProgressOf(this).begin(this.#clock);
-    await this.#waitForSeed(names, timeoutMs, signal);
+    if (names.length === 0) return this.joinProgress.complete();
+    this.joinProgress.hasSeeds = true;
+    // The member keeps trying, so it may still join.
+    await this.#waitForSeed(names, timeoutMs, signal).catch((error: unknown) => {
+      throw error === signal?.reason ? error : withUnknownOutcome(error, { staysRefusal: true });
+    });
   }
 
   /** Aborts with a {@link ClosedError} when the membership is closed or has failed. @internal */
@@ -305,11 +309,31 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /**
    * Sends a query to all members, including this one. Resolves when all have answered or the time is up.
+   * A member that is still joining first waits for a seed, for `timeoutMs` or 10 s.
    *
-   * @throws the same errors as {@link Membership.broadcast}; the signal's reason when the signal aborts
+   * @throws the same errors as {@link Membership.broadcast}; QuorateError with code `no-seed` if no seed has answered in
+   * time; the signal's reason when the signal aborts
    */
   query(name: string, value: unknown = null, options: QueryOptions = {}): Promise<QueryResult> {
-    return this.#broadcasts.query(name, value, options);
+    const joined = this.joinProgress.isPending ? () => this.awaitJoin(options) : undefined;
+    return this.#broadcasts.query(name, value, options, joined);
+  }
+
+  /**
+   * Waits until a pending join is complete.
+   *
+   * @throws QuorateError with code `no-seed`; {@link ClosedError}; the signal's reason
+   * @internal
+   */
+  async awaitJoin({ timeoutMs = JOIN_TIMEOUT_MS, signal }: QueryOptions = {}): Promise<void> {
+    const limit = { clock: this.#clock, timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }) };
+    const joined = Promise.withResolvers<void>();
+    const { listeners } = this.joinProgress;
+    listeners.add(joined.resolve);
+    await withAnySignal([this.ended, checkSignal(signal)], (signal) =>
+      waitAtMost({ ...limit, signal }, joined.promise),
+    ).finally(() => listeners.delete(joined.resolve));
+    if (this.joinProgress.isPending) throw notJoinedError(timeoutMs);
   }
 
   /** Sets the handler for queries with this name. A member without a handler does not answer. */
@@ -399,7 +423,6 @@ export class Membership extends Emitter<MembershipEvents> {
 
   #receive(from: NodeId, value: unknown): void {
     const message = parseMessage(value);
-    if (message?.type === 'sync') this.unlisted.observe(message.members);
     if (message === undefined) this.#malformedCount++;
     else this.#driver.input({ type: 'message', from, message });
   }
@@ -408,7 +431,7 @@ export class Membership extends Emitter<MembershipEvents> {
     switch (output.type) {
       case 'synced':
         for (const { resolve } of this.#joinWaiters) resolve(true);
-        return joinProgressOf(this).complete();
+        return this.joinProgress.complete();
       case 'departed':
         this.#leaving?.resolve();
         this.#leaving = null;
@@ -422,7 +445,6 @@ export class Membership extends Emitter<MembershipEvents> {
       case 'answered':
         return callListeners(() => this.emit('answered', output));
       case 'forgotten':
-        this.unlisted.observe([output.member]);
         return this.#updateAddress(output.member);
       case 'namesake': // notify an older process that a newer process has taken its name
         return sendAt(this.#transport, this.#channel, output.name, output.address, packMessage(output.message));
@@ -433,7 +455,7 @@ export class Membership extends Emitter<MembershipEvents> {
       case 'updated':
       case 'left':
         this.#updateAddress(output.member);
-        if (this.living > 1) joinProgressOf(this).complete();
+        if (this.living > 1) this.joinProgress.complete();
         break;
       case 'suspected':
       case 'recovered':

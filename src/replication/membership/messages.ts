@@ -102,8 +102,8 @@ export interface Answer {
   readonly time: number;
   readonly body: Uint8Array;
   /**
-   * The run that sent the query, so that a restarted process ignores answers to its earlier run. Compatibility: earlier
-   * versions leave it out.
+   * The run that sent the query, so that a restarted process ignores answers to its earlier run. An answer
+   * without it is matched by `time` alone.
    */
   readonly run?: string;
 }

@@ -7,7 +7,7 @@ import type { Heartbeats, HeartbeatsEvents } from '../detector/heartbeats/heartb
  * `heartbeatHealth`, or a custom object.
  */
 export interface HealthSource {
-  /** Whether a server may get requests. True for unknown servers. */
+  /** Whether a server may get requests. */
   isHealthy(node: string): boolean;
   /**
    * Calls the listener after each change of `isHealthy`, in order. The listener may also be called when nothing
@@ -30,6 +30,13 @@ export interface HealthSource {
    * @internal
    */
   isMemberDown?(name: string): boolean;
+  /**
+   * Tells the source how to find all names of a server from any one of them, until the returned function is called. A
+   * source needs that if it takes an unknown name for an unhealthy server.
+   *
+   * @internal
+   */
+  addAliases?(find: (name: string) => readonly string[]): () => void;
   /** Checks a server until the returned function is called; see `HealthChecks.retain`. @internal */
   retain?(names: readonly string[]): () => void;
   /** Whether a server belongs to a scale-up, and has not proved healthy yet. @internal */
@@ -69,6 +76,7 @@ export function allOf(...sources: readonly HealthSource[]): HealthSource {
   return {
     isHealthy,
     isMemberDown: (name) => sources.some((source) => source.isMemberDown?.(name)),
+    addAliases: (find) => subscribeAll((source) => source.addAliases?.(find)),
     retain: (names) => subscribeAll((source) => source.retain?.(names)),
     isStarting: (node) => sources.some((source) => source.isStarting?.(node)),
     subscribe: (listener) => subscribeAll((source) => source.subscribe((node) => listener(node, isHealthy(node)))),

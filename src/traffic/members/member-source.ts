@@ -26,12 +26,12 @@ export interface MemberSource extends AsyncIterable<readonly NodeId[] | readonly
    */
   readonly isKnown?: boolean | undefined;
   /**
-   * Whether a group should wait for the provisional list to become known. That is so only while a gossip member tries
-   * to join, since the first member of a group need not call `join`, and may stay alone.
+   * Whether a provisional list is complete for the time being, because it comes from a gossip member that has been given
+   * no seeds. The first member of a group need not call `join`, and may stay alone.
    *
    * @internal
    */
-  readonly isWorthAwaiting?: () => boolean;
+  readonly isAlone?: () => boolean;
   /**
    * Replaces `isKnown` for a part that keeps suspected members. Its list does not depend on who has been heard from.
    *

@@ -114,7 +114,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     Agent.fetch AgentClient.deploy BackupCall.backUp Fleet.deploy backupFileJournal seedNewCluster`,
   'needs several servers or sockets; it tracks its writes with `asOneCall`, like the row of `XaBranches.settle`': `
     GroupMember.rotateKey XaBranches.recover`,
-  'a known limit: `no-seed` says `failed` although the member keeps trying, since programs retry it': `
+  'keeps trying after it rejects, so its outcome is `unknown`; see test/replication/membership/membership.test.ts': `
     Membership.join`,
   'serves a request, and returns its errors as a response': `
     etcdGateway() httpHandler() inspect()`,

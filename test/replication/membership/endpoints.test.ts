@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { RoundRobin } from '../../../src/entries/balancer.ts';
 import { followEndpoints, HealthGate } from '../../../src/entries/balancer/layers.ts';
 import { RendezvousHash } from '../../../src/entries/hashing.ts';
+import { allOf } from '../../../src/entries/health.ts';
 import { balancedFetch } from '../../../src/entries/http.ts';
 import { memberEndpoints, memberHealth } from '../../../src/entries/membership.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
@@ -97,22 +98,19 @@ it('`memberHealth` reports a server that failed before the join, or was forgotte
   const changes: unknown[] = [];
   memberHealth(late).subscribe((...change) => void (change[0] === 'b' && changes.push(change[1])));
   await Promise.all([late.join(['a']), clock.run(2000)]);
-  expect([changes, late.member('b')]).toEqual([[false], undefined]);
+  expect([memberHealth(late).isHealthy('b'), late.member('b')]).toEqual([false, undefined]);
 
   await clock.run(100_000);
   expect(a.member('b')).toBeUndefined();
   const verdicts = (name: string): boolean[] => [a, late].map((one) => memberHealth(one).isHealthy(name));
   expect([verdicts('b'), verdicts('stranger')]).toEqual([
     [false, false],
-    [true, true],
+    [false, false],
   ]);
 
   const back = member(network, 'unused-2', { ...options, transport });
   await Promise.all([back.join(['a']), clock.run(5000)]);
-  expect([verdicts('b'), changes]).toEqual([
-    [true, true],
-    [false, true],
-  ]);
+  expect([verdicts('b'), changes]).toEqual([[true, true], [true]]);
 });
 
 it('`memberEndpoints` leaves no listener on the membership when it is closed', async () => {
@@ -137,4 +135,26 @@ it('a health gate of `balancedFetch` starts with a departed member as down', asy
   const balancer = new HealthGate(new RoundRobin(), { source: memberHealth(a!) });
   await using api = balancedFetch({ servers: ['a:80', 'b:80'], balancer });
   expect(api.status()).toMatchObject([{ state: 'up' }, { state: 'down' }]);
+});
+
+it.each([
+  ['`host:port`', ['b:80', 'c:80'], ['b:80', 'c:80']],
+  ['a record', ['b', 'c'], { b: '10.0.0.2:80', c: '10.0.0.3:80' }],
+])('a health gate uses a server only once its member has been seen: servers as %s', async (_, [up], servers) => {
+  const network = new MemoryNetwork();
+  const gateway = member(network, 'gateway');
+  const source = allOf(memberHealth(gateway));
+  await using api = balancedFetch({ servers, balancer: new HealthGate(new RoundRobin(), { source }) });
+  expect(api.status()).toMatchObject([{ state: 'down' }, { state: 'down' }]);
+  member(network, up!);
+  await gateway.join([up!]);
+  expect(api.status()).toMatchObject([{ state: 'up' }, { state: 'down' }]);
+});
+
+it('a health gate uses a server again when its address passes from a missing member to a live one', async () => {
+  const [a] = await groupOf('a', 'b');
+  const balancer = new HealthGate(new RoundRobin(), { source: memberHealth(a!) });
+  await using api = balancedFetch({ servers: { gone: '10.0.0.2:80' }, balancer });
+  api.setServers({ b: '10.0.0.2:80' });
+  expect(api.status()).toMatchObject([{ state: 'up' }]);
 });

@@ -61,6 +61,17 @@ describe('join', () => {
     await expect(join).rejects.toMatchObject({ code: 'no-seed', message: expect.stringContaining('(b)') });
   });
 
+  it('rejects with the outcome `unknown`, since the member keeps trying', async () => {
+    const join = member(new MemoryNetwork(), 'a').join(['b'], { timeoutMs: 1 });
+    await expect(join).rejects.toMatchObject({ outcome: 'unknown' });
+  });
+
+  it('makes a query reject with `no-seed` while no seed answers', async () => {
+    const a = member(new MemoryNetwork(), 'a');
+    a.join(['b']).catch(() => {});
+    await expect(a.query('q', null, { timeoutMs: 1 })).rejects.toMatchObject({ code: 'no-seed', outcome: 'failed' });
+  });
+
   it('resolves immediately if the member itself is the only seed', async () => {
     const network = new MemoryNetwork();
     await expect(member(network, 'a').join(['a'])).resolves.toBeUndefined();

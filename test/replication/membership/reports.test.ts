@@ -69,7 +69,7 @@ describe('memberHealth', () => {
     expect(restarted).not.toHaveBeenCalled();
   });
 
-  it('reports a restart to `onRecovery`, and treats unknown members as healthy', async () => {
+  it('reports a restart to `onRecovery`, and treats unknown members as unhealthy', async () => {
     const scene = new TestGroup();
     const [a, transport] = [scene.start('a'), scene.network.transport('b')];
     const [health, restarted] = [memberHealth(a), vi.fn()];
@@ -78,7 +78,7 @@ describe('memberHealth', () => {
       await using b = scene.start('b', { transport });
       await scene.settled(b.join(['a']));
     }
-    expect([restarted.mock.calls, health.isHealthy('stranger')]).toEqual([[['b']], true]);
+    expect([restarted.mock.calls, health.isHealthy('stranger')]).toEqual([[['b']], false]);
   });
 });
 

@@ -138,10 +138,11 @@ it('a member whose answer cannot be read counts as missing', async () => {
 
 it('`close()` settles all joins and queries, and makes `leave()` a no-op', async () => {
   const { membership, clock } = start();
-  const calls = [membership.join(['b']), membership.join(['c']), membership.query('sent')];
+  const sent = membership.query('sent');
   await clock.run(0);
-  const ends = Promise.allSettled([...calls, membership.query('not yet sent')]);
+  const calls = [sent, membership.query('not yet sent'), membership.join(['b']), membership.query('waits for b')];
+  const ends = Promise.allSettled(calls);
   await membership.close();
-  expect((await ends).map(({ status }) => status)).toEqual(['rejected', 'rejected', 'fulfilled', 'fulfilled']);
+  expect((await ends).map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected', 'rejected']);
   await expect(membership.leave()).resolves.toBeUndefined();
 });

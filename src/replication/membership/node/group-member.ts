@@ -5,10 +5,11 @@ import { Lifetime } from '../../../base/waiting/lifetime.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
 import type { GossipTransport } from '../../../io/transport/gossip/transport.ts';
 import type { Secret } from '../../../io/transport/secrets.ts';
-import type { QueryOptions, QueryResult } from '../broadcasts.ts';
+import type { QueryOptions } from '../broadcasts.ts';
+import { JOIN_TIMEOUT_MS } from '../join-errors.ts';
 import { Membership, type MembershipOptions } from '../membership.ts';
 import { handleKeyQueries, noSecretError, rotateKey, type KeyRotation } from './rotate-key.ts';
-import { noSeedError, READY_MS, Seeds } from './seeds.ts';
+import { noSeedError, Seeds } from './seeds.ts';
 
 /** Options of {@link GroupMember.ready}. */
 export interface ReadyOptions {
@@ -59,34 +60,8 @@ export class GroupMember extends Membership {
   async ready(options: ReadyOptions = {}): Promise<void> {
     checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs', this.#logging);
     const signal = checkSignal(options.signal);
-    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? READY_MS, { min: 1, max: 0x7fff_ffff });
+    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? JOIN_TIMEOUT_MS, { min: 1, max: 0x7fff_ffff });
     if (!(await this.#seeds.ready(timeoutMs, signal))) throw noSeedError(this.#addresses, timeoutMs);
-  }
-
-  /** Like {@link Membership.query}. Await `ready()` first: until then, this member knows no others to wait for. */
-  override query(name: string, value?: unknown, options?: QueryOptions): Promise<QueryResult> {
-    if (this.#isJoining)
-      warn(
-        this.#logging,
-        'no-seed',
-        'no seed has answered yet, so a query misses the other members; await ready() first',
-      );
-    return super.query(name, value, options);
-  }
-
-  /**
-   * Waits for a seed before a key rotation. If no seed answers in time, logs a warning and lets the rotation proceed.
-   */
-  async #waitForSeed(options?: QueryOptions): Promise<void> {
-    const timeoutMs = checkNumber('timeoutMs', options?.timeoutMs ?? READY_MS, { min: 1, integer: false });
-    if (await this.#seeds.ready(timeoutMs, checkSignal(options?.signal))) return;
-    const problem = 'no seed has answered, so only this member gets the new secret';
-    warn(this.#logging, 'no-seed', `${problem}; if others run, restart them with it`);
-  }
-
-  /** Whether no seed has answered yet, and this member is the only live member that it knows. */
-  get #isJoining(): boolean {
-    return this.living === 1 && !this.#seeds.isReady;
   }
 
   /**
@@ -104,7 +79,7 @@ export class GroupMember extends Membership {
   async rotateKey(secret: Secret, options?: QueryOptions): Promise<KeyRotation> {
     const { keyring } = this.transport;
     if (keyring === null) throw noSecretError();
-    if (this.#isJoining) await this.#waitForSeed(options);
+    if (this.joinProgress.isPending) await this.awaitJoin(options); // before the keyring changes
     const rotation = await rotateKey(this, keyring, secret, options);
     const failed = this.members().flatMap(({ name, state }) => (state === 'failed' ? [name] : []));
     if (rotation.isDone && failed.length > 0) {

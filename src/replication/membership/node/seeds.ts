@@ -18,7 +18,7 @@ import {
   withTimeout,
 } from '../../../base/waiting/index.ts';
 import type { GossipTransport } from '../../../io/transport/gossip/transport.ts';
-import { joinProgressOf } from '../join-progress.ts';
+import { JOIN_TIMEOUT_MS } from '../join-errors.ts';
 import type { Membership } from '../membership.ts';
 import { isLive } from '../member.ts';
 
@@ -37,9 +37,6 @@ const PROBE_MS = 1000;
 
 /** The maximum number of addresses of one DNS name that are probed in parallel. */
 const MAX_RECORDS = 32;
-
-/** How long to wait for seeds by default: long enough for seeds that start together with this member. */
-export const READY_MS = 10_000;
 
 /** The result of joining a seed's address so far, or the error that prevents it. `self`: the seed is this process. */
 type SeedStatus = 'no-answer' | 'self' | 'joined' | QuorateError;
@@ -97,7 +94,7 @@ export class Seeds {
     for (const address of addresses) this.#statuses.set(address, 'no-answer');
     for (const address of this.#statuses.keys()) void this.#joinAndWatch(address);
     void this.#reportIfAlone();
-    joinProgressOf(membership).begin(platform.clock);
+    membership.joinProgress.hasSeeds = true;
     this.#settleWaiters();
   }
 
@@ -107,11 +104,11 @@ export class Seeds {
    */
   async #reportIfAlone(): Promise<void> {
     const membership = this.#membership;
-    await sleepInBackground(this.#platform.clock, READY_MS, membership.ended);
+    await sleepInBackground(this.#platform.clock, JOIN_TIMEOUT_MS, membership.ended);
     if (this.#wasReadyCalled || membership.ended.aborted || membership.hasLeft || membership.living > 1) return;
     const statuses = [...this.#statuses.values()];
     if (statuses.includes('no-answer') && !statuses.includes('joined'))
-      membership.unheard(noSeedError([...this.#statuses.keys()], READY_MS));
+      membership.unheard(noSeedError([...this.#statuses.keys()], JOIN_TIMEOUT_MS));
   }
 
   /**
@@ -138,14 +135,14 @@ export class Seeds {
   }
 
   /** Whether a seed has answered, or all of them are this process. */
-  get isReady(): boolean {
+  get #isReady(): boolean {
     const statuses = [...this.#statuses.values()];
     return statuses.includes('joined') || statuses.every((status) => status === 'self');
   }
 
   #settleWaiters(): void {
-    const { isReady } = this;
-    if (isReady) joinProgressOf(this.#membership).complete();
+    const isReady = this.#isReady;
+    if (isReady) this.#membership.joinProgress.complete();
     const error = [...this.#statuses.values()].find((status) => typeof status === 'object');
     for (const { resolve, reject } of this.#waiters) {
       if (isReady) resolve(true);
@@ -257,7 +254,7 @@ export class Seeds {
       return found;
     });
     void Promise.allSettled(answers).then(() => firstOtherProcess.resolve(undefined));
-    // Compatibility: if no other process answers, use the result for the first address, which may be this process.
+    // If no other process answers, use the result for the first address, which may be this process.
     // Silence at the other addresses is not an error: a host's own name can resolve to addresses where nothing listens.
     return (await firstOtherProcess.promise) ?? (hasJoined ? undefined : answers[0]);
   }

@@ -169,6 +169,7 @@ export class JoinLeaveTracker {
 
   #hasColdStartTimedOut(): boolean {
     if (this.#peers === null) return false;
+    if (!this.#isListKnown()) this.#quietSince = this.#clock.now(); // the peers that matter have not been asked yet
     return (this.#isRestored || this.#startingPeers.size > 0) && this.#clock.now() - this.#quietSince >= COLD_START_MS;
   }
 }

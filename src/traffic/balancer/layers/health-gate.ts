@@ -68,6 +68,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
       (layer): layer is OutlierEjection<Context> => 'outlierDetector' in layer,
     );
     this.#unsubscribe = [
+      source?.addAliases?.((name) => this.#serversNamed(name).flatMap((node) => this.#namesOf(node))),
       source?.subscribe((node, healthy) => this.setHealthy(node, healthy)),
       source?.onRecovery?.((name) => this.#serversNamed(name).forEach((node) => this.#endEjection(node))),
       source?.onStartEnded?.((name) => this.#serversNamed(name).forEach((node) => this.tell(node))),
@@ -117,11 +118,18 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   /** Applies a change of a server's aliases. @internal */
   renamed(node: string): void {
     const aliases = this.aliasesOf?.(node).filter((name) => name !== node) ?? [];
-    const names = [...(this.#unhealthy.get(node) ?? [])].filter((name) => name === node || aliases.includes(name));
+    const reported = [...(this.#unhealthy.get(node) ?? [])];
+    const current = reported.filter((name) => name === node || aliases.includes(name));
+    // The verdicts on the remaining names may have come from an alias that the server has lost.
+    const names = current.filter((name) => current.length === reported.length || !this.#source?.isHealthy(name));
     names.push(...aliases.filter((name) => this.#source?.isMemberDown?.(name)));
     if (names.length > 0) this.#unhealthy.set(node, new Set(names));
     else this.#unhealthy.delete(node);
     this.tell(node);
+  }
+
+  #namesOf(node: string): readonly string[] {
+    return [node, ...(this.aliasesOf?.(node) ?? [])];
   }
 
   #serversNamed(name: string): readonly string[] {

@@ -192,7 +192,7 @@ export class FleetCache<Value> implements AsyncDisposable {
       sendDelete: (member, keys) => this.#requests.request(member, { type: 'forget', keys }),
     });
     const onChange = (peers: readonly NodeId[]): void => {
-      this.#invalidator.setMembers(peers);
+      this.#invalidator.setMembers(peers, this.#members.isKnown);
       this.#waits.wake();
     };
     this.#members = new MemberList({ name: 'the cache', clock, transport, reporting: options, onChange });
@@ -228,7 +228,7 @@ export class FleetCache<Value> implements AsyncDisposable {
    * delete when it is listed again. Concurrent deletes share requests.
    *
    * A silent member delays a delete by `ownerTimeoutMs`, and later ones by 50 to 100 ms until it responds again.
-   * If `members` is a source, deletes wait up to `ownerTimeoutMs` for its first list.
+   * If `members` is a source, deletes wait up to `ownerTimeoutMs` for its list to be known.
    */
   async delete(key: string): Promise<void> {
     await this.#invalidate([String(key)], () => this.#deleteEverywhere(key));
@@ -283,7 +283,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   async #awaitFirstList(): Promise<void> {
     const isKnown = (): boolean => this.#members.isKnown;
     const hasWaited = await this.#waits.untilOrTimeout(isKnown, () => {}, this.#ownerTimeoutMs);
-    const problem = 'members has yielded no list yet, so deletes are delayed; check service discovery';
+    const problem = 'members has yielded no complete list yet, so deletes are delayed; check service discovery';
     if (hasWaited && !isKnown()) this.#onError(new QuorateError('unreachable', problem));
   }
 

@@ -59,8 +59,8 @@ export class Invalidator {
   }
 
   /** Sets the list of other members. New and returning members are sent the deletes that they missed. */
-  setMembers(members: readonly NodeId[]): void {
-    this.#hasMembers = true;
+  setMembers(members: readonly NodeId[], isKnown = true): void {
+    this.#hasMembers = isKnown;
     const listed = new Set(members);
     for (const [id, outbox] of this.#members) {
       if (listed.has(id)) continue;

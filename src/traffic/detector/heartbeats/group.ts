@@ -188,7 +188,10 @@ export class HeartbeatGroup {
       (follower) => this.#newest(follower),
       () => this.#isKnown,
     );
-    return Object.assign(source, { isKnownWithSuspected: () => this.#follower.isKnown });
+    return Object.assign(source, {
+      isKnownWithSuspected: () => this.#follower.isKnown,
+      isAlone: () => !this.#follower.isKnown && this.#members?.isKnown === true,
+    });
   }
 
   #newest({ keepsSuspected = false }: Follower): Endpoint[] | undefined {

@@ -86,22 +86,19 @@ it('`rotateKey` warns about failed members that did not receive the new key', as
   expect(JSON.stringify(log.mock.calls)).toContain('failed members (b)');
 });
 
-it('a member warns about a query only if the query is sent before any seed has responded', async () => {
-  const log = vi.fn();
-  const a = await open('a', { log });
-  await a.query('version', null, { timeoutMs: 1 });
-  const b = await open('b', { seeds: [a.transport.address], log });
-  await b.query('version', null, { timeoutMs: 1 });
-  await b.ready();
-  await b.query('version', null, { timeoutMs: 1 });
-  expect(log).toHaveBeenCalledOnce();
+it('a query on a new member waits to join first, so that it asks the whole group', async () => {
+  const a = await open('a', { gossipIntervalMs: 5 });
+  const b = await open('b', { gossipIntervalMs: 5, seeds: [a.transport.address] });
+  for (const one of [a, b]) one.answer('version', () => 1);
+  const { answers } = await b.query('version', null, { timeoutMs: 30_000 });
+  expect([...answers.keys()].sort()).toEqual(['a', 'b']);
 });
 
-it('`rotateKey` changes only the local secret, with a warning, if no seed responds', async () => {
-  const log = vi.fn();
+it('`rotateKey` rejects and changes no key if no seed responds', async () => {
   const stranger = await open('a', { secret: 'the secret of another group', log() {} });
-  const b = await open('b', { secret: 'sixteen or more random bytes', seeds: [stranger.transport.address], log });
-  const { id } = await b.rotateKey('sixteen or more other bytes', { timeoutMs: 100 });
-  expect(b.transport.keyring?.status()).toContainEqual(expect.objectContaining({ id }));
-  expect(JSON.stringify(log.mock.calls)).toContain('only this member gets the new secret');
+  const b = await open('b', { secret: 'sixteen or more random bytes', seeds: [stranger.transport.address], log() {} });
+  await expect(b.rotateKey('sixteen or more other bytes', { timeoutMs: 100 })).rejects.toMatchObject({
+    code: 'no-seed',
+  });
+  expect(b.transport.keyring?.status()).toHaveLength(1);
 });
