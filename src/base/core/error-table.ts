@@ -249,7 +249,6 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   overflow: REFUSED, // The counter would overflow. Use another key.
   'query-failed': OTHER, // A query handler failed. Check `cause`.
   'replica-behind': BUSY, // The replica lacks writes that the session has seen. Try another replica.
-  'replica-outdated': BROKEN, // The replica was offline for too long. Open it with an empty journal.
   'token-too-large': withUnknownOutcome(REFUSED), // The session token outgrew its limit. Begin a new session.
   'too-deep': WRONG_CALL, // Maps are nested too deeply. Join several keys into one.
 

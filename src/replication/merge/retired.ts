@@ -4,8 +4,8 @@ import type { NodeId } from '../../base/core/node-id.ts';
 import type { Entry } from './store.ts';
 
 /*
- * Compatibility: versions up to 0.3.0 retire runs, that is, past incarnations of replicas. This version starts no
- * retirements, but applies those from journals and older peers.
+ * Stored format: versions up to 0.3.0 retired runs, that is, past incarnations of replicas. No replica starts a
+ * retirement, but journals may hold some.
  *
  * Retirement garbage-collects runs that have no entries left. A retirement is an entry at the root of the store that
  * lists such runs, each with its last event. A replica that merges it drops those events, and sends the retirement

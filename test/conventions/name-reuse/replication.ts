@@ -6,7 +6,6 @@ import { VirtualClock } from 'quorate/testing';
 import { checkpoint, pendingCheckpoint } from '../../../src/io/driver/checkpoint.ts';
 import { recordChunks } from '../../../src/io/driver/record-checkpoints.ts';
 import { OpenCalls } from '../../../src/io/requests/open-calls.ts';
-import { YoungRuns } from '../../../src/replication/merge/replica/young-runs.ts';
 import { memberOf, MembershipHarness, runOf } from '../../replication/membership/machine-harness.ts';
 import { bytes, Log } from '../../replication/sessions/ledger.ts';
 import { nextTurn } from '../../support/next-turn.ts';
@@ -60,15 +59,8 @@ export default {
   },
 
   'merge/replica': {
-    "a replica's earlier run is no longer young once the replica has a new run"() {
-      const [own, old, current] = ['a', 'b', 'b'].map((id) => new MergeState({}, { id }).actor) as [
-        string,
-        string,
-        string,
-      ];
-      const runs = new YoungRuns(own);
-      for (const run of [old, current]) runs.add('b', run);
-      expect([own, old, current].map((run) => runs.has(run))).toEqual([true, false, true]);
+    'a restarted replica writes under another name than its earlier run'() {
+      expect(new MergeState({}, { id: 'a' }).actor).not.toBe(new MergeState({}, { id: 'a' }).actor);
     },
   },
 

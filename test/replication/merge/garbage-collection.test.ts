@@ -59,13 +59,12 @@ describe('a group in which version 0.3.0 has retired writers', () => {
     return group;
   }
 
-  it('fails a replica whose journal predates the retirement with `replica-outdated`', async () => {
+  it('accepts a replica whose journal predates the retirement', async () => {
     const group = await restored({ a: { '~': 2 }, b: { 'b~00000000': 1 } });
-    await group.start('a', ['a', 'b']);
-    const b = await group.start('b', ['a', 'b']);
-    expect(await group.settled(new Promise((resolve) => b.on('failed', resolve)))).toMatchObject({
-      code: 'replica-outdated',
-    });
+    const a = await group.start('a', ['a', 'b']);
+    (await group.start('b', ['a', 'b'])).data.tags.add('new');
+    await group.converge();
+    expect(a.data.tags.has('new')).toBe(true);
   });
 
   it('accepts new replicas that ran and restarted on their own for hours', async () => {
@@ -150,24 +149,4 @@ it('a session is not lost while an unreachable member has its write', async () =
   tags.add('y');
   const answer = open('a').run(open('b').token, () => {});
   expect(await group.rejection(answer)).toMatchObject({ code: 'replica-behind' });
-});
-
-it('a new replica that has synced with a pre-retirement peer becomes outdated, even after a restart', async () => {
-  const group = new DurableGroup();
-  for (const [id, vector] of Object.entries({ a: { '~': 2 }, b: { 'b~00000000': 1 } })) {
-    const journal = new MemoryJournal();
-    const data = encodeDelta({ context: { vector, beyond: {} }, entries: [] });
-    await journal.append([{ group: 'merge', index: 0, data }]);
-    group.journals.set(id, journal);
-  }
-  (await group.start('x', [...'abx'])).data.tags.add('written while new');
-  await group.clock.run(10);
-  await group.start('b', [...'abx']);
-  await group.clock.run(120_000);
-  await group.settled(Promise.all([...'bx'].map((id) => group.close(id))));
-  const failures: unknown[] = [];
-  (await group.start('x', [...'abx'])).on('failed', (error) => failures.push(error));
-  await group.start('a', [...'abx']);
-  await group.clock.run(120_000);
-  expect(failures).toMatchObject([{ code: 'replica-outdated' }]);
 });

@@ -36,13 +36,6 @@ function routed(transport: Transport, maxBytes: number, route: Route): Transport
 
 type Route = (to: NodeId, message: MergeMessage, send: (message: unknown) => void) => void;
 
-const CAUSALITY_FIELDS = ['after', 'fetches', 'question', 'answers'];
-const GC_FIELDS = ['run', 'members', 'retirements', 'isYoung', 'isFresh', 'phase', 'wantsReply'];
-
-function omit(message: object, fields: readonly string[]): object {
-  return Object.fromEntries(Object.entries(message).filter(([name]) => !fields.includes(name)));
-}
-
 /** Replicas on a virtual clock. */
 export class Group extends VirtualTime {
   readonly random: () => number;
@@ -53,8 +46,6 @@ export class Group extends VirtualTime {
   maxMessageBytes = Infinity;
   /** Returns the delay in milliseconds for each copy of a message. An empty list drops the message. */
   delays: (from: NodeId, to: NodeId, message: MergeMessage) => readonly number[] = () => [0];
-  /** Replicas that emulate an older version, without garbage collection of writers or causal delivery. */
-  readonly older = new Set<NodeId>();
 
   constructor(seed = 1) {
     super();
@@ -71,12 +62,9 @@ export class Group extends VirtualTime {
     const inner = this.network.transport(id);
     const transport = routed(inner, this.maxMessageBytes, (to, message, send) => {
       if (this.random() < this.lossRate) return;
-      const unsentFields = this.older.has(id) ? GC_FIELDS : [];
-      const unknownFields = this.older.has(id) || this.older.has(to) ? CAUSALITY_FIELDS : [];
-      const passed = omit(message, [...unsentFields, ...unknownFields]);
       for (const delayMs of this.delays(id, to, message)) {
-        if (delayMs === 0) send(passed);
-        else this.clock.after(delayMs, () => this.#transports.get(id)?.channel('merge').send(to, passed));
+        if (delayMs === 0) send(message);
+        else this.clock.after(delayMs, () => this.#transports.get(id)?.channel('merge').send(to, message));
       }
     });
     const members = Object.fromEntries(ids.map((member) => [member, null]));

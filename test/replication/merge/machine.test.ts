@@ -6,19 +6,18 @@ import { beginComparison } from '../../../src/replication/merge/ranges/compare.t
 import { RangeSet } from '../../../src/replication/merge/ranges/range-set.ts';
 import { initialMergeState, MergeMachine, type MergeCommand } from '../../../src/replication/merge/replica/machine.ts';
 import type { MergeMessage } from '../../../src/replication/merge/replica/messages.ts';
-import { isFreshRecord, encodeRecords } from '../../../src/replication/merge/replica/records.ts';
 import { MergeStore } from '../../../src/replication/merge/store.ts';
 
 const run = 'b~00000001';
 const delta = { context: { vector: { [run]: 1 }, beyond: {} }, entries: [] };
 const [nothing, ahead] = [encodeContext(emptyContext()), encodeContext(delta.context)];
 const ranges = beginComparison(new RangeSet(), { maxBytes: 10_000 });
-const compare = { type: 'compare', context: nothing, ranges, run, members: 'a b', fetches: true } as const;
+const compare = { type: 'compare', context: nothing, ranges, run, members: 'a b' } as const;
 
 /** The machine of a new replica whose only peer is `b`. */
 function setUp() {
   const options = { store: new MergeStore(), compareEveryMs: 1000, maxMessageBytes: 10_000, maxIncomingBytes: 10_000 };
-  const state = { ...initialMergeState('a~00000001', seedRandom(1)), peers: ['b'], isFresh: true };
+  const state = { ...initialMergeState('a~00000001', seedRandom(1)), peers: ['b'] };
   const machine = new MergeMachine(options, state);
   const effects = () => {
     const { messages, outputs } = machine.take();
@@ -81,16 +80,6 @@ it('a replica outside the member list gets a reply only to `compare`, and only w
   expect(messages.map((message) => setUp().receive(message, 'x').sent.length)).toEqual([1, 0, 0]);
 });
 
-it('`isFresh` stays true until a member sends a message without `isFresh`', () => {
-  const { receive, state } = setUp();
-  receive({ ...compare, isFresh: true });
-  receive(compare, 'x');
-  expect(state.isFresh).toBe(true);
-  receive(compare);
-  receive({ ...compare, isFresh: true });
-  expect(state.isFresh).toBe(false);
-});
-
 it('the question numbers received from peers are cleared only if the member list changes', () => {
   const { receive, send, state } = setUp();
   receive({ ...compare, question: 7 });
@@ -100,11 +89,10 @@ it('the question numbers received from peers are cleared only if the member list
   expect(state.questions).toEqual({});
 });
 
-it('`isFreshRecord` returns undefined for the records of a multi-part change, and a boolean otherwise', () => {
-  const records = [
-    encodeRecords([delta], true),
-    encodeRecords([delta]),
-    encodeRecords([delta, delta, delta], true),
-  ].flat();
-  expect(records.map(isFreshRecord)).toEqual([true, false, undefined, undefined, undefined]);
+it('messages carry the fields that 1.1.0 tests for', () => {
+  const { receive, store } = setUp();
+  store.write('a~00000001', ['x'], Uint8Array.of(1), []);
+  const { sent } = receive({ ...compare, wantsReply: true, retirements: 2 });
+  expect(sent).toContainEqual(expect.objectContaining({ type: 'compare', fetches: true, retirements: 1 }));
+  expect(sent).toContainEqual(expect.objectContaining({ type: 'delta', rest: null }));
 });

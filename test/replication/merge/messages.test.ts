@@ -2,11 +2,11 @@ import { expect, it } from 'vitest';
 import { parseMergeMessage } from '../../../src/replication/merge/replica/messages.ts';
 
 const bytes = Uint8Array.of(1);
-const compare = { type: 'compare', context: bytes, ranges: bytes };
+const compare = { type: 'compare', context: bytes, ranges: bytes, run: 'a', members: 'a b' };
 
 it.each([
   compare,
-  { type: 'delta', delta: bytes, rest: bytes, after: bytes },
+  { type: 'delta', delta: bytes, after: bytes },
   { type: 'part', transfer: 't', number: 0, isLast: false, delta: bytes, after: bytes },
   { type: 'fetch', context: bytes },
   { type: 'ranges', ranges: bytes },
@@ -17,12 +17,9 @@ it.each([
     expect(parseMergeMessage({ ...message, [field]: [1] }), field).toBeUndefined();
 });
 
-it.each([
-  { run: 'a', members: 1 },
-  { answers: [1, 1] },
-  { answers: ['a', '1'] },
-  { question: -1 },
-  { retirements: '1' },
-])('a `compare` message is parsed with the invalid optional fields %j dropped', (fields) => {
-  expect(parseMergeMessage({ ...compare, ...fields })).toEqual(compare);
-});
+it.each([{ answers: [1, 1] }, { answers: ['a', '1'] }, { question: -1 }, { retirements: '1' }])(
+  'a `compare` message is parsed with the invalid optional fields %j dropped',
+  (fields) => {
+    expect(parseMergeMessage({ ...compare, ...fields })).toEqual(compare);
+  },
+);

@@ -9,8 +9,6 @@ it.each([
   ['an oversized message', 'too-large', problems.unsentError('east', 'too-large')],
   ['an unlisted peer', 'invalid-option', problems.unlistedError('east')],
   ['a clock that went back', 'clock-offset', problems.clockWentBackError('east', 1)],
-  ['a rejoined replica', 'replica-outdated', problems.rejoinedError('east')],
-  ['an outdated replica', 'replica-outdated', problems.outdatedError('east')],
 ])('the error for %s has the code %s, and names the replica', (_, code, error) => {
   expect(error.code).toBe(code);
   expect(error.message).toContain('east');

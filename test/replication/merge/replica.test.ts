@@ -51,33 +51,6 @@ describe('CRDT replicas', () => {
     for (const replica of group.all) await replica.close();
   });
 
-  it.each(seedsFor(1, 30))('converge throughout a rolling upgrade and a rollback (seed %i)', async (seed) => {
-    const ids = ['a', 'b', 'c'];
-    const group = await Group.start(ids, {}, seed);
-    group.lossRate = 0.3;
-    for (const older of ['abc', 'bc', 'c', '', 'a']) {
-      for (const id of ids) group.older[older.includes(id) ? 'add' : 'delete'](id);
-      for (let i = 0; i < 20; i++) {
-        const { tags } = group.all[Math.floor(group.random() * 3)]!.data;
-        tags[group.random() < 0.5 ? 'add' : 'delete'](Math.floor(group.random() * 10));
-        await group.clock.run(group.random() * 100);
-      }
-      await group.converge();
-    }
-    for (const replica of group.all) await replica.close();
-  });
-
-  it('send a change larger than one message to a peer on an older version', async () => {
-    const group = new Group();
-    group.maxMessageBytes = 12_288;
-    group.older.add('b');
-    const [a, b] = [await group.open('a', ['a', 'b']), await group.open('b', ['a', 'b'])];
-    await group.clock.run(10);
-    for (let i = 0; i < 20; i++) a.data.tags.add('long'.repeat(250) + i);
-    await group.clock.run(100);
-    expect(b.data.tags.size).toBe(20);
-  });
-
   it('transfer their whole state to a new replica in chunks', async () => {
     const group = await Group.start(['a', 'b']);
     const [a] = group.all;

@@ -42,12 +42,6 @@ it('a store remembers only the last `MAX_FORGOTTEN` forgotten writers', () => {
 });
 
 describe('an unknown writer named by a session', () => {
-  it('is considered forgotten after four reports from a peer on an older version', () => {
-    const runs = new ForgottenRuns(new MergeStore(), () => {});
-    runs.has(empty);
-    expect([1, 2, 3, 4].map(() => runs.recordReport('b', null, ['b']))).toEqual([false, false, false, true]);
-  });
-
   it("is not considered forgotten if its events arrive before the peer's answer", () => {
     const store = new MergeStore();
     const runs = new ForgottenRuns(store, () => {});
@@ -79,12 +73,6 @@ describe('a missing write that a session waits for', () => {
   it('is not declared lost by a report that predates the wait', () => {
     const runs = awaited(['b']);
     expect([1, 2].map((count) => runs.isLost(filled, count))).toEqual([true, false]);
-  });
-
-  it('is not declared lost by a peer on an older version', () => {
-    const runs = awaited(['b', 'c']);
-    runs.recordReport('c', null, ['b', 'c']);
-    expect(runs.isLost(filled, 1)).toBe(false);
   });
 
   it('is lost once the only peer with stale reports is removed', () => {

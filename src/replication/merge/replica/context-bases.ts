@@ -1,7 +1,7 @@
 /*
  * A causal context names every run that has ever written, so it grows with each restart of a replica. To keep messages
  * small, a replica offers a large context to a peer as a base. Once the peer has confirmed that it holds the base, later
- * contexts travel as their difference from it. Compatibility: older versions confirm nothing, and get whole contexts.
+ * contexts travel as their difference from it.
  */
 import { decodeContext, encodeContext, mergeContext } from '../../../base/clock/context.ts';
 import { copyBytes, equalBytes } from '../../../base/core/bytes.ts';
@@ -56,7 +56,6 @@ export class ContextBases {
     const difference = base?.isConfirmed && !isWorn ? differenceFrom(base, whole) : undefined;
     if (difference !== undefined) {
       if (!equalBytes(whole, base!.bytes)) base!.costBytes += difference.length;
-      // Compatibility: older versions reject the `null`, in case the peer has been rolled back.
       return { ...message, [field!]: null, relative: { base: base!.id, difference } };
     }
     if (message.type !== 'compare') return message;

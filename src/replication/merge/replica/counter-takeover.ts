@@ -24,7 +24,7 @@ const MAX_RECORDED_PEERS = 1000;
  * the local journal may be a backup whose subtotals another run has already absorbed.
  *
  * 1. The run writes a claim, an entry that lists the ended runs. The claim replaces their end markers. Other replicas
- *    then keep the tombstones of counter deletions that race with step 3. Compatibility: so does version 0.4.0.
+ *    then keep the tombstones of counter deletions that race with step 3.
  * 2. The run waits until every peer has the claim, and until it has all writes that the peer had by then. So if two
  *    runs claim the same ended run, at least one sees the other's claim. All partial deletions of the subtotals have
  *    also arrived.
@@ -142,7 +142,7 @@ export class CounterTakeover {
   }
 
   /**
-   * The end markers of the runs that may be claimed. Compatibility: markers written by version 0.4.0 name no witnesses,
+   * The end markers of the runs that may be claimed. Stored format: markers written by version 0.4.0 name no witnesses,
    * so for them every other replica that has ever written counts as a witness.
    */
   #claimableMarkers(): Entry[] {

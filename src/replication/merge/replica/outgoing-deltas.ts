@@ -59,9 +59,12 @@ export class OutgoingDeltas {
     const after = encodeContext(dependencies);
     const { store, maxMessageBytes, maxTransportBytes = maxMessageBytes } = this.#node;
     const { delta, rest } = store.pieceOf(events, Math.min(maxMessageBytes, maxTransportBytes - after.length));
-    if (isEmpty(rest)) return { type: 'delta', delta: encodeDelta(delta), rest: null, after };
-    const wholeContext = store.encodedContext;
-    return { type: 'delta', delta: encodeDelta(delta), rest: encodeContext(rest), after: wholeContext };
+    return {
+      type: 'delta',
+      delta: encodeDelta(delta),
+      rest: null,
+      after: isEmpty(rest) ? after : store.encodedContext,
+    };
   }
 
   /**

@@ -14,8 +14,8 @@ import { decodeValue, type MergeType, type Site } from './type.ts';
  * removes the tombstones of its subtotal when it starts a new sum; `replica/counter-marks.ts` removes the rest.
  *
  * A subtotal may absorb the subtotals of ended processes. It lists them in `absorbed`, so that a concurrent deletion
- * still applies. `replica/counter-takeover.ts` ensures that each is absorbed only once. Compatibility: versions up to
- * 0.3.0 do not.
+ * still applies. `replica/counter-takeover.ts` ensures that each is absorbed only once. Stored format: versions up to
+ * 0.3.0 did not.
  */
 
 /** A decoded counter entry: a replica's subtotal, or the tombstone of a subtotal. */
