@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { encodeContext } from '../../../src/base/clock/context.ts';
 import { decodePeerContext } from '../../../src/replication/merge/replica/peer-context.ts';
 import { absorbSubtotals } from '../../../src/replication/merge/types/counter.ts';
@@ -84,6 +84,40 @@ it('a replica that was restored from a backup deletes an idle counter before it 
   group.counts('b').delete('n');
   await group.heal();
   expect(group.counts('a').has('n')).toBe(false);
+});
+
+describe.each([1, 2, 4])('a replica whose backup is %i deploys old', (deploys) => {
+  async function restore(): Promise<RestartingGroup> {
+    const group = new RestartingGroup('abc');
+    for (let n = 0; n < 2; n++) await deploy(group);
+    const backup = [...group.records.get('b')!];
+    group.counts('a').get('n').add(100);
+    for (let n = 0; n < deploys; n++) await deploy(group);
+    await group.stop('b');
+    group.isolated.add('b');
+    await group.restart('b', backup);
+    return group;
+  }
+  const values = (group: RestartingGroup) => group.ids.map((id) => group.counts(id).get('n').value);
+
+  it.each([false, true])('deletes exactly the additions that it has seen (restarts first: %s)', async (restarts) => {
+    const group = await restore();
+    group.counts('b').delete('n');
+    await group.clock.run(5000);
+    if (restarts) await group.restart('b');
+    await group.heal();
+    expect(values(group)).toEqual(Array(3).fill(100 + 3 * deploys));
+  });
+
+  it('subtracts nothing if the counter has been deleted and used again since', async () => {
+    const group = await restore();
+    group.counts('a').delete('n');
+    await group.clock.run(100);
+    group.counts('a').get('n').add(7);
+    group.counts('b').delete('n');
+    await group.heal();
+    expect(values(group)).toEqual([7, 7, 7]);
+  });
 });
 
 it('the first increment of a counter absorbs a subtotal that was idle across several restarts', async () => {
@@ -189,7 +223,7 @@ it.each([0, 1, 2, 3])(
       }
       run.counts.get('n').add(100);
       expected += 100;
-      if (round === 1) expect(run.state.store.find(['counts', 'n'])!.entries.at(-1)!.value.length < 20).toBe(at > 0);
+      if (round === 1) expect(run.state.store.find(['counts', 'n'])!.entries.at(-1)!.value.length < 100).toBe(at > 0);
       run.state.merge(peer.state.encode());
       peer.state.merge(run.state.encode());
       for (const { sweep } of [run, peer]) sweep();

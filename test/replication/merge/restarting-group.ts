@@ -84,17 +84,16 @@ export async function checkHistory(seed: number, versions = [current]): Promise<
   const group = new RestartingGroup('abc', seed);
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(group.random() * items.length)]!;
   const backups: JournalRecord[][] = [[]];
-  let [expected, bit, isStale] = [0n, 1n, false];
+  let [expected, bit] = [0n, 1n];
   async function verify(): Promise<void> {
     await group.heal();
-    isStale = false;
     for (const id of group.ids) assert.equal(group.counts(id).get('n').value, Number(expected), `seed ${seed}`);
   }
   await group.restartAll();
   for (let step = 0; step < 60; step++) {
     const id = pick(group.ids);
     const action = pick(['add', 'add', 'restart', 'restart', 'restart', 'delete', 'reset', 'cut', 'crash', 'restore']);
-    if ((action === 'delete' || action === 'reset') && !(isStale && id === 'a')) {
+    if (action === 'delete' || action === 'reset') {
       expected &= ~BigInt(group.counts(id).get('n').value);
       group.counts(id).delete('n');
     }
@@ -114,7 +113,6 @@ export async function checkHistory(seed: number, versions = [current]): Promise<
     } else if (action === 'restore') {
       await verify();
       await group.restart('a', pick(backups), pick(versions));
-      isStale = true;
     } else if (action === 'cut' && !group.isolated.delete(id)) group.isolated.add(id);
     await group.clock.run(pick([0, 5, 10, 20, 40, 1500]));
   }

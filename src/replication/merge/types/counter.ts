@@ -15,7 +15,8 @@ import { decodeValue, type MergeType, type Site } from './type.ts';
  *
  * A subtotal may absorb the subtotals of ended processes. It lists them in `absorbed`, so that a concurrent deletion
  * still applies. `replica/counter-takeover.ts` ensures that each is absorbed only once. Stored format: versions up to
- * 0.3.0 did not.
+ * 0.3.0 did not. The list has only the last generation, so a subtotal also names the `origins` of its amounts, with which
+ * `replica/early-deletions.ts` applies the deletions of a replica that is further behind.
  */
 
 /** A decoded counter entry: a replica's subtotal, or the tombstone of a subtotal. */
@@ -36,9 +37,11 @@ interface CounterPart {
    * to the sum, or 0 if there was none.
    */
   readonly lastAdded?: number | undefined;
+  /** The origins of the absorbed subtotals, even if `absorbed` has been dropped. */
+  readonly origins?: readonly string[] | undefined;
 }
 
-type Subtotal = CounterPart & { readonly sumStart: number };
+export type Subtotal = CounterPart & { readonly sumStart: number };
 
 /**
  * An ended process's subtotal that was added to another actor's subtotal. `sequence` is the sequence number of the
@@ -86,10 +89,10 @@ export class MergedCounter {
     const total = continuesSum ? subtotal.total + amount : amount;
     if (!Number.isSafeInteger(total))
       throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
+    const hasAbsorbed = continuesSum && subtotal.origins !== undefined;
+    const absorbed = hasAbsorbed && mustKeepAbsorbedList(this.#location, subtotal) ? subtotal.absorbed : [];
     this.#location.write(
-      continuesSum && mustKeepAbsorbedList(this.#location, subtotal)
-        ? [total, sumStart, subtotal.absorbed]
-        : [total, sumStart],
+      hasAbsorbed ? [total, sumStart, absorbed, null, subtotal.origins] : [total, sumStart],
       replaced,
     );
     if (!continuesSum && absorbableRuns?.size) absorbSubtotals(this.#location, absorbableRuns);
@@ -101,6 +104,9 @@ export class MergedCounter {
  * dropped once no concurrent deletion can need it.
  */
 export const MAX_ABSORBED_SUBTOTALS = 8;
+
+/** A subtotal gains an origin only if it absorbs several subtotals at once. The oldest origins are kept. */
+const MAX_ORIGINS = 4;
 
 function mustKeepAbsorbedList(location: Site, subtotal: Subtotal): boolean {
   const { absorbed } = subtotal;
@@ -126,9 +132,15 @@ export function absorbSubtotals(location: Site, endedActors: ReadonlySet<NodeId>
   const owners = subtotals.flatMap(({ owner, absorbed }) => [owner, ...absorbed.map(([other]) => other)]);
   const replaced = owners.flatMap((owner) => parts.entriesOf(owner));
   const nextWrite = newestCount(store.context, actor) + 1;
-  const absorbed = subtotals
-    .filter((subtotal) => parts.hasAdditions(subtotal))
-    .map((subtotal): AbsorbedSubtotal => [subtotal.owner, subtotal.sequence, parts.remaining(subtotal), nextWrite]);
+  // One sequence number is skipped, so that a tombstone can cover a part of the absorbed amount.
+  const absorbedAt = nextWrite + 1;
+  const sources = subtotals.filter((subtotal) => parts.hasAdditions(subtotal));
+  const absorbed = sources.map((subtotal): AbsorbedSubtotal => [
+    subtotal.owner,
+    subtotal.sequence,
+    parts.remaining(subtotal),
+    absorbedAt,
+  ]);
   if (absorbed.length === 0) return replaced.forEach((entry) => store.remove(entry));
   const sum = own !== undefined && !parts.isRemoved(own) ? own : { total: 0, sumStart: nextWrite, sequence: 0 };
   if (sum !== own && absorbed.length === 1) return;
@@ -139,7 +151,10 @@ export function absorbSubtotals(location: Site, endedActors: ReadonlySet<NodeId>
     if (!Number.isSafeInteger(amount) || !Number.isSafeInteger(2 * total)) return;
   }
   replaced.push(...parts.entriesOf(actor, (part) => part.sumStart !== null || part.sequence < sum.sumStart));
-  location.write([total, sum.sumStart, absorbed, sum.sequence], replaced);
+  sources.sort((a, b) => Number(b.origins !== undefined) - Number(a.origins !== undefined));
+  const origins = sources.flatMap((subtotal) => parts.originsOf(subtotal)).slice(0, MAX_ORIGINS);
+  store.addEvent(actor);
+  location.write([total, sum.sumStart, absorbed, sum.sequence, origins], replaced);
 }
 
 /**
@@ -177,7 +192,7 @@ function parseCached(entry: Entry): CounterPart | null {
 }
 
 /** The decoded entries of a counter. While a replica catches up, an owner may have several entries; the newest wins. */
-class CounterParts {
+export class CounterParts {
   readonly subtotals = new Map<NodeId, Subtotal>();
   readonly tombstones = new Map<NodeId, CounterPart>();
   readonly #parts: readonly CounterPart[];
@@ -187,7 +202,7 @@ class CounterParts {
     this.#parts = entries.map(entries.length > MANY_ENTRIES ? parseCached : parse).filter((part) => part !== null);
     for (const part of this.#parts) {
       const newest: Map<NodeId, CounterPart> = part.sumStart === null ? this.tombstones : this.subtotals;
-      if (part.sequence > (newest.get(part.owner)?.sequence ?? 0)) newest.set(part.owner, part);
+      if (supersedes(part, newest.get(part.owner))) newest.set(part.owner, part);
     }
   }
 
@@ -208,6 +223,19 @@ class CounterParts {
       if (absorbedAt > removedUpTo && this.isExcluded(other, subtotal)) remaining -= amount;
     }
     return remaining;
+  }
+
+  /**
+   * Names the additions with which a subtotal's remaining amount begins. Absorbing a subtotal passes its origins on, and
+   * any deletion ends them. So if two subtotals share an origin, the later includes the whole of the earlier.
+   */
+  originsOf(subtotal: Subtotal): readonly string[] {
+    const { owner, sumStart, absorbed, origins = [] } = subtotal;
+    const removedUpTo = this.tombstones.get(owner)?.sequence ?? 0;
+    if (removedUpTo >= sumStart) return [`${owner} after ${removedUpTo}`];
+    const excluded = absorbed.filter((other) => this.isExcluded(other, subtotal));
+    if (excluded.length > 0) return [`${owner} without ${excluded.length}`];
+    return origins.length > 0 ? origins : [`${owner} ${sumStart}`];
   }
 
   /** Whether all of a subtotal was removed. */
@@ -255,14 +283,22 @@ class CounterParts {
   }
 }
 
+/** Of two tombstones for the same write, which only repairs leave, all replicas prefer the larger. */
+export function supersedes(part: Pick<CounterPart, 'sequence' | 'total'>, other: CounterPart | undefined): boolean {
+  if (other === undefined) return part.sequence > 0;
+  return (
+    (part.sequence - other.sequence || Math.abs(part.total) - Math.abs(other.total) || part.total - other.total) > 0
+  );
+}
+
 /**
- * Decodes a subtotal, `[total, sumStart, absorbed?, lastAdded?]`, or a tombstone, `[total, owner, sequence]`; otherwise
+ * Decodes a subtotal, `[total, sumStart, absorbed?, lastAdded?, origins?]`, or a tombstone, `[total, owner, sequence]`; otherwise
  * `null`.
  */
 function parse(entry: Entry): CounterPart | null {
   const parts = decodeValue(entry);
   if (!Array.isArray(parts)) return null;
-  const [total, second, third, lastAdded] = parts as unknown[];
+  const [total, second, third, lastAdded, origins] = parts as unknown[];
   if (typeof total !== 'number' || !Number.isSafeInteger(total)) return null;
   if (isCount(second)) {
     const absorbed = Array.isArray(third) ? third.filter(isAbsorbedSubtotal) : [];
@@ -276,11 +312,17 @@ function parse(entry: Entry): CounterPart | null {
       sequence: entry.count,
       absorbed,
       lastAdded: isCount(lastAdded) ? lastAdded : undefined,
+      origins: third === undefined ? undefined : parseOrigins(origins),
     };
   }
   return isNodeId(second) && isCount(third)
     ? { entry, owner: second, total, sumStart: null, sequence: third, absorbed: [] }
     : null;
+}
+
+/** Stored format: releases up to 1.1.0 wrote no origins. */
+export function parseOrigins(value: unknown): string[] {
+  return Array.isArray(value) ? value.filter((origin) => typeof origin === 'string') : [];
 }
 
 function isAbsorbedSubtotal(value: unknown): value is AbsorbedSubtotal {
@@ -293,6 +335,7 @@ function isAbsorbedSubtotal(value: unknown): value is AbsorbedSubtotal {
 function clear(location: Site): void {
   const { store, actor } = location.replica;
   const parts = new CounterParts(location.entries);
+  location.replica.deletingCounter?.(location);
   const removed = new Map<NodeId, Pick<CounterPart, 'sequence' | 'total'>>();
   for (const { absorbed } of parts.subtotals.values()) {
     for (const [owner, sequence, total] of absorbed) if (store.isKnown(owner)) removed.set(owner, { sequence, total });
